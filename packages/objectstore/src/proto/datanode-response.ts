@@ -40,6 +40,7 @@ export function encodeResponse(request: DatanodeRequest, response: DatanodeRespo
   writer.number(3, response.result);
   if (response.message !== undefined) writer.text(4, response.message);
   if (response.wholeLength !== undefined) writer.number(1001, response.wholeLength);
+  if (response.isDamaged === true) writer.number(1002, 1);
   for (const { id, k, m, firstId } of response.shards ?? []) {
     const start = writer.begin(1000);
     for (const [n, value] of [id, k, m, firstId].entries()) writer.number(n + 1, value);
@@ -114,6 +115,7 @@ export function decodeResponse(bytes: Uint8Array): DatanodeResponse {
     else if (field === 25) readPiece(reader.message(), response);
     else if (field === 1000) readShard(reader.message(), response);
     else if (field === 1001) response.wholeLength = reader.number();
+    else if (field === 1002) response.isDamaged = reader.number() !== 0;
   }
   if (response.result === 0) throw malformed('it has no result');
   return response;

@@ -150,6 +150,8 @@ export interface DatanodeResponse {
   shards?: readonly (ShardSet & { readonly id: number })[];
   /** With `OTHER_BLOCK_LENGTH`. */
   wholeLength?: number;
+  /** With `CHECKSUM_MISMATCH`: the drive was read without an error, and lacks the right bytes. */
+  isDamaged?: boolean;
   /** ReadChunk, GetSmallFile and ReadBlock. */
   chunk?: Chunk;
   data?: Uint8Array;

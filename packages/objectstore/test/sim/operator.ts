@@ -78,8 +78,9 @@ const isUnharmed = ({ machines, operator }: Run): boolean =>
 export async function repair(run: Run, meanwhile?: () => Promise<boolean>): Promise<void> {
   const nameOf = ({ bucket, key, versionId }: LostKey): string =>
     `${bucket}/${key}${bucket === VERSIONED ? `?versionId=${versionId}` : ''}`;
-  // The loss of a part says nothing about its key, and excuses no change of it.
-  const namesOf = (keys: readonly LostKey[]) => keys.filter(({ part }) => !part).map(nameOf);
+  // The loss of a part says nothing about its key. Neither that nor a read error excuses a change.
+  const namesOf = (keys: readonly LostKey[]) =>
+    keys.filter(({ part, readError }) => !part && !readError).map(nameOf);
   // No plan can know the blocks of a removed node that is yet to return. They must still be spared.
   const mayReturn = run.nodes.some(({ mayBeForgotten }) => mayBeForgotten);
   const readable = new Set<string>();

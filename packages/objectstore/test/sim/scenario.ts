@@ -6,6 +6,7 @@ import { CODING_FAULTS } from './faults/coding.js';
 import { DRIVE_FAULTS, MIRROR_FAULTS } from './faults/drive-faults.js';
 import { HOST_FAULTS } from './faults/host-faults.js';
 import { FAULTS, FAULTS_WITHOUT_DIRECTORY, START_FAULTS } from './faults/index.js';
+import { READ_FAULTS } from './faults/read-errors.js';
 import { THREAD_FAULTS } from './faults/thread-faults.js';
 import { OPERATIONS } from './workload/operations.js';
 
@@ -282,6 +283,14 @@ export function hosted(base: Scenario): Scenario {
   return { ...base, hasHosts: true, faults };
 }
 
+/** In one run of eight, the block files cannot be read for a while. */
+function withReadErrors(base: Scenario): Scenario {
+  const random = new SeededRandom(mix(base.seed, 0xe10));
+  const count = Number(base.clients > 0 && random.below(8) === 0);
+  const ofReads = plan(random, READ_FAULTS, count, base.durationMs);
+  return { ...base, faults: [...base.faults, ...ofReads].sort((a, b) => a.atMs - b.atMs) };
+}
+
 /** What the flags of the command ask of every seed. */
 export interface Kind {
   readonly coded?: true;
@@ -297,7 +306,7 @@ export function drawScenario(seed: number, kind: Kind = {}): Scenario {
   const base = isMachine ? drawCoded(seed, MACHINE_SHAPES, 75) : draw(seed);
   const isCrowded = kind.crowded ?? (!coded && !fault && seed % CROWDED_EVERY === 0);
   const busy = isCrowded ? crowded(base) : visited(fault ? withFault(base, fault) : base);
-  return hosted(seed % 4 >= 2 ? threaded(busy) : busy);
+  return withReadErrors(hosted(seed % 4 >= 2 ? threaded(busy) : busy));
 }
 
 /** The crowded runs that search for mutants. Most need neither a code nor several nodes. */

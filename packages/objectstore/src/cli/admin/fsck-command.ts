@@ -17,6 +17,7 @@ interface FsckFlags extends ClientFlags {
   readonly repair?: boolean;
   readonly yes?: boolean;
   readonly recordLosses?: boolean;
+  readonly acceptReadErrors?: boolean;
 }
 
 export function addFsckCommand(program: Command): void {
@@ -30,7 +31,11 @@ export function addFsckCommand(program: Command): void {
     .option('--repair', 'list the leaked space and the lost keys that --yes would delete')
     .option('--yes', 'with --repair, delete them')
     .option('--record-losses', 'with --repair, give up lost keys that a lock or a snapshot keeps')
+    .option('--accept-read-errors', 'with --repair, also delete keys that only fail to be read')
     .action((flags: FsckFlags) => {
+      if (flags.acceptReadErrors && !flags.repair) {
+        throw badArgument('--accept-read-errors is a part of --repair: give both');
+      }
       if (flags.recordLosses && !flags.repair) {
         throw badArgument('--record-losses is a part of --repair: give both');
       }
@@ -69,12 +74,14 @@ const isEmpty = ({ leakedBlocks, lostKeys, paths }: RepairPlan): boolean =>
 async function repair({ admin }: ObjectStore, options: FsckOptions, flags: FsckFlags) {
   const confirm = (plan: RepairPlan): boolean => {
     if (!flags.json) printPlan(plan);
+    if (!flags.json && !flags.acceptReadErrors) printReadErrorAdvice(plan.lostKeys);
     if (!flags.json && flags.recordLosses && plan.lostKeys.length > 0) {
       printLine('Of the lost keys that must stay, it deletes what is left of their lost blocks.');
     }
     return flags.yes === true;
   };
-  const report = await admin.repair({ ...options, confirm, recordsLosses: flags.recordLosses });
+  const { recordLosses: recordsLosses, acceptReadErrors: acceptsReadErrors } = flags;
+  const report = await admin.repair({ ...options, confirm, recordsLosses, acceptsReadErrors });
   if (!report.isDone && !isEmpty(report)) process.exitCode = ExitCode.FAILURE;
   if (flags.json) printJson<'fsck --repair'>(report);
   else if (report.recordedBlocks) {
@@ -120,8 +127,19 @@ function printSnapshotAdvice(lostKeys: readonly LostKey[]): void {
   );
 }
 
+function printReadErrorAdvice(lostKeys: readonly LostKey[]): void {
+  if (lostKeys.every(({ readError }) => readError === undefined)) return;
+  printLine(
+    'The unreadable keys may be intact. Correct the owner and the permissions of their files, or ' +
+      'check the drives and their cables. A repair deletes them only with --accept-read-errors.',
+  );
+}
+
 function printLost(lostKeys: readonly LostKey[]): void {
-  for (const key of lostKeys) printLine(`lost ${key.part ? 'part' : 'key'}: ${nameOf(key)}`);
+  for (const key of lostKeys) {
+    const name = `${key.part ? 'part' : 'key'}: ${nameOf(key)}`;
+    printLine(key.readError ? `unreadable ${name}: ${key.readError}` : `lost ${name}`);
+  }
 }
 
 function nameOf({ volume, bucket, key, versionId, part }: LostKey): string {
@@ -158,6 +176,7 @@ function printFsck(report: FsckReport, isQuick: boolean, isCoded: boolean): void
         'that `status` names, and write off the disks that are lost, which may bring earlier ' +
         'copies back. If none is away, upload these keys again, or run `fsck --repair`.',
     );
+    printReadErrorAdvice(report.lostKeys);
     printSnapshotAdvice(report.lostKeys);
     if (report.lostKeys.some(({ part }) => part !== undefined)) {
       printLine(

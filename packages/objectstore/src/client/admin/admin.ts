@@ -112,10 +112,11 @@ export class ClusterAdmin {
 
   /**
    * Examines the store as `fsck` does. If `confirm` agrees, it then frees the space that no key
-   * needs, and deletes the keys that are lost. It is refused while a node or a disk is away.
+   * needs, and deletes the keys that are lost. It is refused while a node or a disk is away, and
+   * while a key is lost only to read errors.
    */
   async repair(options: RepairOptions): Promise<RepairReport> {
-    const own = { confirm: v.function(), recordsLosses: flag };
+    const own = { confirm: v.function(), recordsLosses: flag, acceptsReadErrors: flag };
     checkOptions('repair', options, { ...FSCK_OPTIONS, ...own });
     return await repair(this.#cluster, options);
   }

@@ -9,7 +9,7 @@ import type { ContainerStatus } from '../../rpc/api/scm-api.js';
 import type { StoredBlock } from '../../rpc/datanode/block-client.js';
 import type { ClusterClient } from '../cluster-client.js';
 import { itemsOf, PAGE_SIZE } from '../pages.js';
-import { mayBeReadable } from './fsck-reads.js';
+import { type ReadResult, tryToRead } from './fsck-reads.js';
 import { disagreementOf, type Listing, piecesIn } from './fsck-shards.js';
 import { type Accounted, bytesIfAllAgree, FEW_BLOCKS } from './fsck-sums.js';
 
@@ -40,6 +40,11 @@ export interface FsckProblem {
   readonly node?: string;
   /** The problem, for people. */
   readonly detail: string;
+  /**
+   * Present if a `lost` block may still be intact, because its drives have only refused to read it.
+   * The text names the errors, such as EACCES or EIO.
+   */
+  readonly readError?: string;
 }
 
 export type Cluster = Pick<ClusterClient, 'om' | 'scm' | 'blocks' | 'runtime'>;
@@ -235,17 +240,20 @@ async function judgeBlock(
   }
   const coded = piecesIn(listings, localId, length);
   const block = { ...id, length, commitSequenceId: 0 };
-  const isLost =
-    intact === 0 &&
-    coded.every(({ whole }) => whole === undefined) &&
-    // A node is not given up for corrupt parts that merely may be readable.
-    (options.without !== undefined ||
-      !(await mayBeReadable(blocks, block, listings, options.signal)));
+  const isIntact = intact > 0 || coded.some(({ whole }) => whole !== undefined);
+  let read: ReadResult = { kind: isIntact ? 'readable' : 'lost' };
+  // A node is not given up for corrupt parts that merely may be readable.
+  if (!isIntact && options.without === undefined) {
+    read = await tryToRead(blocks, block, listings, options.signal);
+  }
+  if (read.kind === 'unanswered') add('unreachable', read.why, { localId });
+  const isLost = read.kind === 'lost' || read.kind === 'unreadable';
   const present = coded.find((one) => sameShardSet(one.layout, layout));
   const [count, needed] = layout ? [present?.count ?? 0, widthOf(layout)] : [intact, wanted];
   if (isLost || count < needed) {
     const detail = `${count} of ${needed} ${layout ? 'pieces' : 'replicas'} are intact`;
-    add(isLost ? 'lost' : 'underReplicated', detail, { localId });
+    const doubt = read.kind === 'unreadable' && { readError: read.why };
+    add(isLost ? 'lost' : 'underReplicated', detail, { localId, ...doubt });
   } else if (present?.whole !== undefined && options.verify !== false) {
     const why = await disagreementOf(
       blocks,

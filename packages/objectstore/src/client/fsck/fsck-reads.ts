@@ -6,17 +6,25 @@ import type { BlockRef, NodeRef } from '../../model/blocks.js';
 import { isStoreError } from '../../model/errors.js';
 import type { BlockClient } from '../../rpc/datanode/block-client.js';
 import { readCoded } from '../../rpc/datanode/coded-reads.js';
+import { provesDamage } from '../../rpc/datanode/reads.js';
 import { type Listing, piecesIn } from './fsck-shards.js';
 
 type Reader = (start: number) => AsyncIterable<Uint8Array>;
 
-/** Also true if a node that was asked has not replied, since that proves no loss. */
-export async function mayBeReadable(
+/**
+ * `lost`: every part has shown that it lacks some range. `unreadable`: no part gave that range,
+ * but one that may have it has met a read error. `unanswered`: a node has not replied.
+ */
+export type ReadResult =
+  | { readonly kind: 'readable' | 'lost' }
+  | { readonly kind: 'unreadable' | 'unanswered'; readonly why: string };
+
+export async function tryToRead(
   blocks: Pick<BlockClient, 'connect' | 'readBlock'>,
   block: BlockRef,
   listings: readonly Listing[],
   signal: AbortSignal | undefined,
-): Promise<boolean> {
+): Promise<ReadResult> {
   const { localId, length: end } = block;
   const access = { connect: (node: NodeRef) => blocks.connect(node), signal };
   const ofReplicas = listings
@@ -33,18 +41,26 @@ export async function mayBeReadable(
       return [(start) => readCoded(access, layout, coded, { start, end })];
     },
   );
+  let result: ReadResult = { kind: 'lost' };
   for (let [position, before] = [0, -1]; position > before; ) {
     before = position;
+    // Only the last round counts, in which all parts fail at the same position.
+    result = { kind: 'lost' };
     for (const read of [...ofReplicas, ...ofShards]) {
       try {
         for await (const bytes of read(position)) position += bytes.length;
-        return true;
+        return { kind: 'readable' };
       } catch (error) {
         if (!isStoreError(error) || signal?.aborted) throw error;
+        const { reason, details, message: why } = error;
         // A coded read is also `Unavailable` if no node has one of the pieces.
-        if (error.reason === 'Unavailable' && error.details['isUnreachable'] !== false) return true;
+        if (reason === 'Unavailable' && details['isUnreachable'] !== false) {
+          return { kind: 'unanswered', why };
+        }
+        const isProof = provesDamage(error) || isStoreError(error, 'NoSuchBlock', 'InvalidRange');
+        if (!isProof) result = { kind: 'unreadable', why };
       }
     }
   }
-  return false;
+  return result;
 }

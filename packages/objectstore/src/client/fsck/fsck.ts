@@ -14,7 +14,7 @@ import {
   firstPosition,
   type StoreScope,
 } from './fsck-container.js';
-import { type LostKey, lostKeys } from './lost-keys.js';
+import { type Loss, type LostBlocks, type LostKey, lostKeys } from './lost-keys.js';
 import { OpenLogs } from './open-logs.js';
 
 export type { FsckOptions, FsckProblem } from './fsck-container.js';
@@ -76,10 +76,9 @@ export async function fsck(cluster: Cluster, options: StoreScope): Promise<FsckR
 
 export interface StoreExamination {
   readonly report: Omit<FsckReport, 'lostKeyCount' | 'lostKeys'>;
-  /** The local ids of the lost blocks, by container. */
-  readonly lost: ReadonlyMap<number, ReadonlySet<number>>;
-  /** Likewise, those whose loss is recorded. */
-  readonly recorded: ReadonlyMap<number, ReadonlySet<number>>;
+  readonly lost: LostBlocks;
+  /** The blocks whose loss is recorded. */
+  readonly recorded: LostBlocks;
   /** The first million leaked blocks, and their size in one replica. */
   readonly leaked: readonly BlockId[];
   readonly leakedBytes: number;
@@ -95,8 +94,8 @@ export async function examineStore(
   const counts = { lost: 0, underReplicated: 0, corrupt: 0, leaked: 0, unreachable: 0 };
   const totals = { ...position.totals };
   const problems: FsckProblem[] = [];
-  const lost = new Map<number, Set<number>>();
-  const recorded = new Map<number, Set<number>>();
+  const lost = new Map<number, Map<number, Loss>>();
+  const recorded = new Map<number, Map<number, Loss>>();
   const leaked: BlockId[] = [];
   let leakedBytes = 0;
   const logs = new OpenLogs(cluster, signal);
@@ -115,8 +114,10 @@ export async function examineStore(
     problems.push(...found.problems.slice(0, MAX_PROBLEMS - problems.length));
     const idsOf = (wanted: FsckProblem['kind']): Set<number> =>
       new Set(found.problems.flatMap(({ kind, localId = 0 }) => (kind === wanted ? localId : [])));
-    if (idsOf('lost').size > 0) lost.set(containerId, idsOf('lost'));
-    if (found.recorded.size > 0) recorded.set(containerId, found.recorded);
+    if (idsOf('lost').size > 0) lost.set(containerId, lossesAmong(found.problems));
+    if (found.recorded.size > 0) {
+      recorded.set(containerId, new Map([...found.recorded].map((localId) => [localId, {}])));
+    }
     for (const localId of leaked.length < MAX_LEAKED_BLOCKS ? idsOf('leaked') : []) {
       leaked.push({ containerId, localId });
       leakedBytes += found.lengths.get(localId) ?? 0;
@@ -129,6 +130,13 @@ export async function examineStore(
   const isHealthy = problems.length === 0;
   const report = { schema, isHealthy, replicas, ...totals, counts, problems };
   return { report, lost, recorded, leaked, leakedBytes };
+}
+
+function lossesAmong(problems: readonly FsckProblem[]): Map<number, Loss> {
+  const lost = problems.filter(({ kind }) => kind === 'lost');
+  return new Map(
+    lost.map(({ localId = 0, readError }) => [localId, readError ? { readError } : {}]),
+  );
 }
 
 function addTo(totals: FsckPosition['totals'], found: Examination): void {
@@ -231,17 +239,18 @@ export async function countLostBlocks(
 }
 
 /**
- * The local ids of the blocks that none of these nodes has intact. A new leader of the SCM knows no
+ * The blocks that none of these nodes can read, by local id. A new leader of the SCM knows no
  * replica until the nodes have reported, so only their own replies prove that a block is lost.
  */
 export async function lostOnAll(
   cluster: Cluster,
   containerId: number,
   options: FsckOptions & { readonly nodes: readonly NodeRef[] },
-): Promise<Set<number>> {
+): Promise<Map<number, Loss>> {
   const { problems } = await examineTwice(cluster, containerId, 1, options);
-  const lost = problems.flatMap(({ kind, localId = 0 }) => (kind === 'lost' ? localId : []));
-  return new Set(lost);
+  const unreachable = problems.find(({ kind }) => kind === 'unreachable');
+  if (unreachable !== undefined) throw new StoreError('Unavailable', unreachable.detail);
+  return lossesAmong(problems);
 }
 
 /**
@@ -258,7 +267,9 @@ async function examineTwice(...args: Parameters<typeof examine>): Promise<Examin
   return { ...found, problems };
 }
 
-const identityOf = ({ kind, localId, node }: FsckProblem): string => `${kind} ${localId} ${node}`;
+/** A block that one examination finds lost, and for which the other gets no reply, is a problem. */
+const identityOf = ({ kind, localId, node }: FsckProblem): string =>
+  `${kind === 'unreachable' ? 'lost' : kind} ${localId} ${node}`;
 
 /** The next container that the SCM or the OM knows. */
 async function nextContainer({ om, scm }: Cluster, previous: number): Promise<number | undefined> {

@@ -4,6 +4,7 @@ import type { NodeRef } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
 import { findKeptFolders } from '../../rpc/api/node-api.js';
 import type { ClusterClient } from '../cluster-client.js';
+import type { LostBlocks } from './lost-keys.js';
 
 /** A path that its node does not account for. */
 export type NodePath = readonly [node: NodeRef, path: string];
@@ -20,10 +21,10 @@ export const mayHaveBlocks = ([, path]: NodePath): boolean =>
 export async function checkNoneKept(
   { connections, clusterId }: Pick<ClusterClient, 'connections' | 'clusterId'>,
   paths: readonly NodePath[],
-  lost: ReadonlyMap<number, ReadonlySet<number>>,
+  lost: LostBlocks,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const all = [...lost.values()].flatMap((localIds) => [...localIds]);
+  const all = [...lost.values()].flatMap((losses) => [...losses.keys()]);
   const call = { clusterId, timeoutMs: NODE_TIMEOUT_MS, signal };
   const folders: { address: string; path: string }[] = [];
   for (const address of new Set(paths.filter(mayHaveBlocks).map(([node]) => node.address))) {

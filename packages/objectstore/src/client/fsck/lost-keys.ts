@@ -17,6 +17,27 @@ export interface LostKey {
   readonly versionId: string;
   /** Present if only this part of a multipart upload is lost. The key itself is not meant then. */
   readonly part?: { readonly uploadId: string; readonly partNumber: number };
+  /**
+   * Present if the key may still be intact, because drives have only refused to read one of its
+   * blocks. The text names the errors, such as EACCES or EIO.
+   */
+  readonly readError?: string;
+}
+
+/** What is known of a block that cannot be read. */
+export type Loss = Pick<LostKey, 'readError'>;
+
+/** By the id of the container, and then by the local id. */
+export type LostBlocks = ReadonlyMap<number, ReadonlyMap<number, Loss>>;
+
+export const lossOf = (lost: LostBlocks, { containerId, localId }: BlockId): Loss | undefined =>
+  lost.get(containerId)?.get(localId);
+
+/** The key with the first read error among its lost blocks. */
+export function withReadError(key: LostKey, blocks: readonly BlockId[], lost: LostBlocks): LostKey {
+  const { readError: _, ...name } = key;
+  const [readError] = blocks.flatMap((block) => lossOf(lost, block)?.readError ?? []);
+  return readError === undefined ? name : { ...name, readError };
 }
 
 /** With more containers than this, the OM sends the blocks of every key. */
@@ -24,14 +45,13 @@ const MAX_FILTERED_CONTAINERS = 10_000;
 
 /**
  * Reads the metadata of every key in the store, and yields each lost one with the blocks that it
- * lacks. `lost` has the local ids by container.
+ * lacks.
  */
 export async function* lostKeys(
   om: OmClient,
-  lost: ReadonlyMap<number, ReadonlySet<number>>,
+  lost: LostBlocks,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<readonly [LostKey, readonly BlockId[]]> {
-  const isLost = ({ containerId, localId }: BlockId) => lost.get(containerId)?.has(localId);
   const filter = lost.size <= MAX_FILTERED_CONTAINERS && { containerIds: [...lost.keys()] };
   for await (const ref of allBuckets(om, signal)) {
     try {
@@ -39,8 +59,9 @@ export async function* lostKeys(
         const args = { ...ref, ...filter, ...position, limit: PAGE_SIZE };
         const { items, next } = await om.call('listKeyBlocks', args, { signal });
         for (const { blocks, ...name } of items) {
-          const lacking = blocks.filter(isLost);
-          if (lacking.length > 0) yield [{ ...ref, ...name }, lacking];
+          const lacking = blocks.filter((block) => lossOf(lost, block));
+          if (lacking.length > 0)
+            yield [withReadError({ ...ref, ...name }, lacking, lost), lacking];
         }
         if (next === undefined) break;
         position = { after: next };

@@ -2,6 +2,7 @@
 import { loopSize } from '../../common/loop-size.js';
 import type { BlockId, NodeRef } from '../../model/blocks.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
+import { counted } from '../../model/text.js';
 import { removeUnaccounted, restoreBlocks, searchDisks } from '../../rpc/api/node-api.js';
 import { backUpToDisks } from '../admin/backup.js';
 import type { ClusterClient } from '../cluster-client.js';
@@ -9,7 +10,14 @@ import { requireCurrentOm } from '../keys/protection.js';
 import { examineCluster, type StatusSource } from '../status/status.js';
 import { examineStore, type FsckOptions, lostOnAll, unknownContainers } from './fsck.js';
 import { checkNoneKept, mayHaveBlocks, NODE_TIMEOUT_MS, type NodePath } from './kept-blocks.js';
-import { type LostKey, lostKeys } from './lost-keys.js';
+import {
+  type Loss,
+  type LostBlocks,
+  type LostKey,
+  lossOf,
+  lostKeys,
+  withReadError,
+} from './lost-keys.js';
 import { OpenLogs } from './open-logs.js';
 
 /** The options of a repair, which deletes leaked blocks and the keys that cannot be read. */
@@ -22,6 +30,11 @@ export interface RepairOptions extends FsckOptions {
    * longer brings these keys back.
    */
   readonly recordsLosses?: boolean | undefined;
+  /**
+   * Also deletes the keys that have a `readError`, although their bytes may be intact. Without
+   * this, a confirmed plan with such a key is refused.
+   */
+  readonly acceptsReadErrors?: boolean | undefined;
 }
 
 /** What a repair destroys. */
@@ -81,16 +94,19 @@ export async function repair(cluster: Cluster, asked: RepairOptions): Promise<Re
   await checkAllPresent(cluster, signal, 'andNotFrozen');
   // A removed node or a written-off disk may have returned while the plan awaited its confirmation.
   const stillLost = await provenLost(cluster, lost, options);
-  const isLost = ({ containerId, localId }: BlockId) => stillLost.get(containerId)?.has(localId);
-  const doomed = keys
-    .map(([key, blocks]) => [key, blocks.filter(isLost)] as const)
-    .filter(([, blocks]) => blocks.length > 0);
+  // A node denies the blocks of a disk that has failed during that examination.
+  if (stillLost.size > 0) await checkAllPresent(cluster, signal);
+  const doomed = keys.flatMap(([key, all]) => {
+    const blocks = all.filter((block) => lossOf(stillLost, block));
+    return blocks.length === 0 ? [] : [[withReadError(key, blocks, stillLost), blocks] as const];
+  });
+  if (asked.acceptsReadErrors !== true) checkNoReadError(doomed.map(([key]) => key));
   const unknownIds = [...(await unknownContainers(cluster, signal)).keys()];
   for (const containerIds of batchesOf(unknownIds)) {
     await cluster.scm.call('adoptContainers', { containerIds }, { signal });
   }
   let lockedKeys = 0;
-  for (const [key, blocks] of doomed) {
+  for (const [{ readError: _, ...key }, blocks] of doomed) {
     const args = { ...key, block: blocks[0] as BlockId };
     if ((await cluster.om.call('dismissKey', args, { signal })).isLocked) lockedKeys++;
   }
@@ -103,6 +119,18 @@ export async function repair(cluster: Cluster, asked: RepairOptions): Promise<Re
   const done = { ...plan, lostKeys: doomed.map(([key]) => key), isDone: true };
   const recorded = recordedBlocks > 0 && { recordedBlocks };
   return { schema, ...done, ...(lockedKeys > 0 && { lockedKeys }), ...recorded };
+}
+
+/** Only an operator may give up a key whose bytes may be intact (spec: O-29g). */
+function checkNoReadError(keys: readonly LostKey[]): void {
+  const errors = keys.flatMap(({ readError }) => readError ?? []);
+  if (errors.length === 0) return;
+  const what = `a repair would delete ${counted(errors.length, 'key')} whose bytes may be intact`;
+  const next =
+    'Correct the owner and the permissions of the files, or check the drives and their cables. ' +
+    'If the errors are permanent, repeat the repair with --accept-read-errors';
+  const text = `${what}, since reads have failed: ${errors[0]}. ${next}. Nothing was deleted`;
+  throw new StoreError('PreconditionFailed', text, { details: { unreadableKeys: errors.length } });
 }
 
 /** The record comes first, so that no block of a key is deleted without one (spec: O-98). */
@@ -152,26 +180,26 @@ async function removePaths(
   await remove(backups);
 }
 
-/** Those of the blocks that every datanode has denied to have. */
+/** Those of the blocks that every datanode has denied to have, or cannot read. */
 async function provenLost(
   cluster: Cluster,
-  suspects: ReadonlyMap<number, ReadonlySet<number>>,
+  suspects: LostBlocks,
   options: FsckOptions,
-): Promise<Map<number, Set<number>>> {
-  const lost = new Map<number, Set<number>>();
+): Promise<LostBlocks> {
+  const lost = new Map<number, Map<number, Loss>>();
   if (suspects.size === 0) return lost;
   const { signal } = options;
   const paths = await searchAll(cluster, signal);
   const { nodes } = await cluster.scm.call('getStatus', {}, { signal });
   const logs = new OpenLogs(cluster, signal);
-  for (const [containerId, localIds] of suspects) {
+  for (const [containerId, losses] of suspects) {
     if (!(await logs.untilApplied(containerId))) throw leaderless(containerId);
     const denied = await deniedByAll(cluster, containerId, { ...options, nodes }).catch((error) => {
       if (!isStoreError(error) || signal?.aborted) throw error;
       throw refusal(`a replica could not be examined: ${error.message}`);
     });
-    const both = [...localIds].filter((localId) => denied.has(localId));
-    if (both.length > 0) lost.set(containerId, new Set(both));
+    const both = [...denied].filter(([localId]) => losses.has(localId));
+    if (both.length > 0) lost.set(containerId, new Map(both));
   }
   await checkNoneKept(cluster, paths, lost, signal);
   return lost;
@@ -182,7 +210,7 @@ async function deniedByAll(
   cluster: Cluster,
   containerId: number,
   options: FsckOptions & { readonly nodes: readonly NodeRef[] },
-): Promise<Set<number>> {
+): Promise<Map<number, Loss>> {
   const call = { clusterId: cluster.clusterId, timeoutMs: NODE_TIMEOUT_MS, signal: options.signal };
   for (const { address } of options.nodes) {
     await restoreBlocks(cluster.connections, { address, containerId }, call);

@@ -20,7 +20,7 @@ import {
   type StoredRef,
   toPlacedSlice,
 } from '../../rpc/datanode/local-blocks.js';
-import { nameOf } from '../../rpc/datanode/reads.js';
+import { nameOf, provesDamage } from '../../rpc/datanode/reads.js';
 import type { ShardWrites } from '../coding/shard-writes.js';
 import type { Environment } from '../environment.js';
 import {
@@ -76,7 +76,8 @@ export function failureOf(error: unknown): DatanodeResponse {
   const known = isStoreError(error)
     ? (error.details['result'] ?? RESULTS[error.reason])
     : undefined;
-  return { result: Number(known ?? Result.IO_EXCEPTION), message: messageOf(error) };
+  const response = { result: Number(known ?? Result.IO_EXCEPTION), message: messageOf(error) };
+  return provesDamage(error) ? { ...response, isDamaged: true } : response;
 }
 
 /** Answers the requests of the read port. Its methods throw what `failureOf` translates. */

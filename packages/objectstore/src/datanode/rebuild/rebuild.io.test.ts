@@ -162,3 +162,22 @@ test('a node removes no path that is not among its orphans (O-13c)', async () =>
   deepEqual(node.filesOf(1), ['1.pack', '2.block']);
   await cluster.assertStored(blocks);
 });
+
+test('the start of a block does not replace a longer one that cannot be read (O-29g)', async () => {
+  await using cluster = await Datanodes.start(1);
+  await using other = await Datanodes.start(1);
+  const node = cluster.node(0);
+  const [own, pipeline] = [await cluster.pipeline(), await other.pipeline()];
+  const block = await cluster.write(own, 1, 3 * MIB, 'raft');
+  await cluster.closeContainer(own, 1);
+  const start = cluster.bytesOf(block).subarray(0, 2 * MIB);
+  await other.client.writeBlock({ containerId: 1, localId: 1, pipeline }, [start], {
+    path: 'raft',
+  });
+  await other.closeContainer(pipeline, 1);
+  node.lossy.badSectors.set(`${node.containerDirectory(1)}/1.block`, 2 * MIB + 100);
+  const failure = () => node.heartbeats.flatMap(({ failedSyncs }) => failedSyncs)[0];
+  await rebuild(node, ORDERS.syncContainer(own.id, [other.node(0)]), failure);
+  node.lossy.badSectors.clear();
+  ok((await cluster.read(node, block)).equals(cluster.bytesOf(block)));
+});

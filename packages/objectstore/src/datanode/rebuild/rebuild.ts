@@ -180,6 +180,13 @@ export class Rebuild {
       }
       await refill.recordCorruption(own);
       if (relation === 'longer' && (await refill.restore(own, supply))) return;
+      // The shorter version would replace an end that a key may need, and that may be intact.
+      if (relation === 'longer' && !terms.isListComplete) {
+        if (!(await refill.isDamagedFrom(own, supply.block.length))) {
+          this.#lost.push(localId);
+          return;
+        }
+      }
     }
     let row = await refill.copy(supply, own);
     if (row === undefined) {

@@ -14,7 +14,8 @@ import { type Chunk, chunkOf } from '../../model/checksums.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import { keepsChunks, pieceAt, pieceBytesOf } from '../../model/pieces.js';
 import { asBuffer } from '../../proto/wire.js';
-import { hasChunks, slicesOf } from '../storage/block-reader.js';
+import { provesDamage } from '../../rpc/datanode/reads.js';
+import { hasChunks, slicesOf, verifyBlock } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import { type Block, createBlock } from '../storage/rows.js';
 import { withTrailer } from '../storage/trailer-reads.js';
@@ -60,6 +61,12 @@ export class Refill {
   async isIntact(block: Block): Promise<boolean> {
     await this.#deps.throttle.take(block.length, this.#signal);
     return await hasChunks(this.#deps.environment, this.#container, block);
+  }
+
+  /** Whether a block is proven to lack bytes from this offset on. A read error proves nothing. */
+  async isDamagedFrom(block: Block, start: number): Promise<boolean> {
+    const rest = slicesOf(block, start);
+    return provesDamage(await verifyBlock(this.#deps.environment, this.#container, block, rest));
   }
 
   /**

@@ -1,10 +1,11 @@
 import { loanOf } from 'kontiki/internal';
 import { type Chunk, sameChunk, sliceChunk } from '../../model/checksums.js';
-import { isStoreError, StoreError } from '../../model/errors.js';
+import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
+import { assertMounted } from '../disk/disk-identity.js';
 import type { Environment } from '../environment.js';
 import type { Container } from './container.js';
-import { readChunkAt } from './open-block.js';
+import { type ReadFault, readChunkAt } from './open-block.js';
 import { RECORD_HEADER_BYTES } from './pack-records.js';
 import { type Block, createBlock, storedBytesOf } from './rows.js';
 import { trailerSliceOf } from './trailers.js';
@@ -68,15 +69,28 @@ export function placeOf(
   return [`${directory}/${record[0]}.pack`, record[1] + RECORD_HEADER_BYTES];
 }
 
-/** One attempt to read a slice of a block; undefined if it is absent or fails its checksums. */
-export function trySlice(
+function readStored(
+  environment: Environment,
+  folder: Folder,
+  block: Pick<Block, 'localId' | 'record'>,
+  slice: Chunk,
+): Promise<Buffer | ReadFault> {
+  const [path, offset] = placeOf(folder, block);
+  return readChunkAt(environment, path, offset + slice.offset, slice);
+}
+
+/**
+ * One attempt to read a slice of a block. Undefined may also stand for an error that will pass, so
+ * it is no reason to give bytes up.
+ */
+export async function trySlice(
   environment: Environment,
   folder: Folder,
   block: Pick<Block, 'localId' | 'record'>,
   slice: Chunk,
 ): Promise<Buffer | undefined> {
-  const [path, offset] = placeOf(folder, block);
-  return readChunkAt(environment, path, offset + slice.offset, slice);
+  const data = await readStored(environment, folder, block, slice);
+  return Buffer.isBuffer(data) ? data : undefined;
 }
 
 /** Whether a block's file or record has its stored bytes, or these slices. This marks nothing. */
@@ -130,7 +144,10 @@ export async function readRange(
   return joined;
 }
 
-/** Reads and verifies a slice. Throws `NoSuchBlock`, or `Corrupt` and marks the container so. */
+/**
+ * Reads and verifies a slice. Throws `NoSuchBlock`, or `Corrupt` and marks the container so. Only
+ * a `Corrupt` with `details.isDamaged` proves that the bytes are gone from this container.
+ */
 export async function readSlice(
   environment: Environment,
   container: Container,
@@ -139,8 +156,9 @@ export async function readSlice(
 ): Promise<Buffer> {
   const { localId } = block;
   for (let tried = block, isRetry = false; ; isRetry = true) {
-    const data = await trySlice(environment, container, tried, slice);
-    if (data !== undefined) return data;
+    const data = await readStored(environment, container, tried, slice);
+    if (Buffer.isBuffer(data)) return data;
+    const readError = await readErrorOf(environment, container, data);
     // It may have been compacted, repaired or deleted during the read.
     const name = nameOf({ containerId: container.id, localId });
     const current = await container.load(localId);
@@ -149,12 +167,24 @@ export async function readSlice(
       throw new StoreError('NoSuchBlock', `${name} is not here`);
     }
     if (isRetry && `${current.record}` === `${tried.record}`) {
-      const why = `${name} is missing or fails its checksum between ${slice.offset} and ${end}`;
+      const range = `between ${slice.offset} and ${end}`;
+      const isDamaged = readError === undefined;
+      const why = isDamaged
+        ? `${name} is missing or fails its checksum ${range}`
+        : `${name} cannot be read ${range} on ${container.disk?.path}: ${readError}`;
       container.markCorrupt(why);
-      throw new StoreError('Corrupt', why);
+      throw new StoreError('Corrupt', why, { details: { isDamaged } });
     }
     tried = current;
   }
+}
+
+/** Undefined if the drive has shown that it lacks the bytes. An empty mount point shows nothing. */
+async function readErrorOf({ fs }: Environment, { disk }: Container, fault: ReadFault) {
+  if (fault === 'wrong') return undefined;
+  if (fault !== 'missing') return messageOf(fault);
+  if (disk === undefined) return 'its disk has failed';
+  return await assertMounted(fs, disk).then(() => undefined, messageOf);
 }
 
 /** The bytes of a chunk that the log entry `index` names, applied or not, if they are here. */

@@ -32,22 +32,26 @@ export interface LoggedCommit {
 export type FetchChunk = (chunk: Chunk) => Promise<Uint8Array | undefined>;
 
 /**
- * The bytes of a chunk in a file, or undefined if they are absent, unreadable or fail their
- * checksums. Large ones are lent: a caller that reads many releases their `loanOf`.
+ * Why a read has given no bytes. `wrong`: the file is too short, or fails the checksums. `missing`:
+ * no file has that name. An error says nothing about the bytes, which may be intact (spec: O-29g).
  */
+export type ReadFault = 'wrong' | 'missing' | Error;
+
+/** The bytes of a chunk. Large ones are lent: a caller that reads many releases their `loanOf`. */
 export async function readChunkAt(
   { files, buffers, checksums }: Pick<Environment, 'files' | 'buffers' | 'checksums'>,
   path: string,
   position: number,
   chunk: Chunk,
-): Promise<Buffer | undefined> {
+): Promise<Buffer | ReadFault> {
   const lent = chunk.length > SMALL_BLOCK_BYTES ? buffers.lend(chunk.length) : undefined;
   const data = lent === undefined ? Buffer.allocUnsafe(chunk.length) : asBuffer(lent);
   try {
     const count = await files.read(path, data, position);
-    return count === data.length && (await checksums.matches(chunk, data)) ? data : undefined;
+    return count === data.length && (await checksums.matches(chunk, data)) ? data : 'wrong';
   } catch (error) {
-    if (codeOf(error) === 'ENOENT' || isDriveError(error)) return undefined;
+    if (codeOf(error) === 'ENOENT') return 'missing';
+    if (isDriveError(error)) return error as Error;
     throw error;
   }
 }
@@ -295,9 +299,9 @@ export class OpenBlock {
    */
   async #recover(chunk: Chunk): Promise<boolean> {
     const data = await readChunkAt(this.#environment, this.path, chunk.offset, chunk);
-    if (data !== undefined && !this.#isCreatedHere)
-      await this.#write([data], chunk.offset, 'existing');
-    return data !== undefined;
+    if (!Buffer.isBuffer(data)) return false;
+    if (!this.#isCreatedHere) await this.#write([data], chunk.offset, 'existing');
+    return true;
   }
 
   #checkStream(stream: RunningChecksums): void {

@@ -17,7 +17,7 @@ import { policyOf } from '../../model/redundancy.js';
 import { type BlockRange, pieceRefOf } from './local-blocks.js';
 import type { ReadSource } from './read-connections.js';
 import { type Progress, ReadLoop, type Route } from './read-loop.js';
-import { nameOf, readBlock } from './reads.js';
+import { nameOf, provesDamage, readBlock } from './reads.js';
 
 export interface Range {
   readonly start: number;
@@ -50,7 +50,8 @@ const NO_BYTES = new Uint8Array(0);
 /**
  * Fails with `Corrupt` if too few pieces are intact, with `NoSuchBlock` if no shard knows the
  * block, and with `Unavailable` if a shard that is away could help. `details.isUnreachable` says
- * that a holder which was asked did not reply.
+ * that a holder which was asked did not reply, and `details.isDamaged` that no piece has failed for
+ * a mere read error.
  */
 export function readCoded(
   access: PieceAccess,
@@ -259,7 +260,9 @@ export class CodedBlock {
     const why = [...new Set(failures.map(({ message }) => message))].join('; ');
     const what = `too few pieces of ${nameOf(this.#block)} are left for ${policyOf(this.#layout)}`;
     const reason = has('Unavailable') ? 'Unavailable' : has('Corrupt') ? 'Corrupt' : 'NoSuchBlock';
-    return new StoreError(reason, `${what} (${why})`, { details: { isUnreachable } });
+    const isDamaged =
+      !isUnreachable && failures.every((one) => one.reason !== 'Corrupt' || provesDamage(one));
+    return new StoreError(reason, `${what} (${why})`, { details: { isUnreachable, isDamaged } });
   }
 }
 

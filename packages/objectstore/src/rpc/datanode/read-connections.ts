@@ -67,9 +67,12 @@ export interface ReadSource {
 }
 
 export function refusalOf(address: string, response: DatanodeResponse): StoreError {
-  const { result, message = `result ${result}`, wholeLength } = response;
+  const { result, message = `result ${result}`, wholeLength, isDamaged } = response;
   const text = `the datanode at ${address}: ${message}`;
-  const details = wholeLength === undefined ? {} : { wholeLength };
+  const details = {
+    ...(wholeLength !== undefined && { wholeLength }),
+    ...(isDamaged === true && { isDamaged }),
+  };
   return new StoreError(REASONS.get(result) ?? 'Unavailable', text, { details });
 }
 

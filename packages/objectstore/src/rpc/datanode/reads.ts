@@ -1,6 +1,6 @@
 import { type BlockId, type NodeRef, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { matchesChunk } from '../../model/checksums.js';
-import { StoreError } from '../../model/errors.js';
+import { isStoreError, StoreError } from '../../model/errors.js';
 import {
   type BlockPage,
   Command,
@@ -99,6 +99,13 @@ function verified(
 function tooShort(block: BlockId, position: number): StoreError {
   return new StoreError('NoSuchBlock', `this replica of ${nameOf(block)} lacks byte ${position}`);
 }
+
+/**
+ * Whether a failed read shows that the stored bytes are wrong or gone. EIO and EACCES do not, and
+ * neither does any reply of release 0.4.0, which did not tell them apart (spec: O-29g).
+ */
+export const provesDamage = (error: unknown): boolean =>
+  isStoreError(error) && error.details['isDamaged'] === true;
 
 export function nameOf({ containerId, localId }: BlockId): string {
   return `block ${localId} of container ${containerId}`;

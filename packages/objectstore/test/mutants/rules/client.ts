@@ -33,6 +33,18 @@ export const CLIENT_ROWS: readonly Row[] = [
     'lost',
   ],
   [
+    'a repair needs no consent for read errors',
+    'client/fsck/repair.ts',
+    'asked.acceptsReadErrors !== true',
+    'false',
+  ],
+  [
+    'a read error passes for damage',
+    'datanode/storage/block-reader.ts',
+    'readError === undefined',
+    'true',
+  ],
+  [
     'a pending deletion hides all leaks',
     'client/fsck/fsck-container.ts',
     'localIds.has(localId)',

@@ -14,6 +14,7 @@ import { NETWORK_FAULTS } from './network-faults.js';
 import { PACK_FAULTS } from './pack-faults.js';
 import { PLANNED_WORK } from './planned-work.js';
 import { PROCESS_FAULTS, START_FAULTS } from './process-faults.js';
+import { READ_FAULTS } from './read-errors.js';
 import { RESTORES } from './restores.js';
 import { THREAD_FAULTS } from './thread-faults.js';
 import { UNTIMELY_WORK } from './untimely-work.js';
@@ -55,8 +56,8 @@ export const FAULTS_WITHOUT_DIRECTORY: readonly Fault[] = [
   ...CODING_FAULTS.filter(({ name }) => name.endsWith('a trailer')),
 ];
 
-/** They act on a node's threads and hosts, wherever its metadata is. */
-export const PART_FAULTS: readonly Fault[] = [...THREAD_FAULTS, ...HOST_FAULTS];
+/** They act on a node's threads, hosts and reads, wherever its metadata is. */
+export const PART_FAULTS: readonly Fault[] = [...THREAD_FAULTS, ...HOST_FAULTS, ...READ_FAULTS];
 
 /** All that a scenario may name. */
 export const ALL_FAULTS: readonly Fault[] = [

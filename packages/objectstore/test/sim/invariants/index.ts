@@ -24,6 +24,7 @@ import { orders } from './orders.js';
 import { setAsideFiles } from './orphans.js';
 import { protectedWrites } from './protected-writes.js';
 import { eventQueues, retentions, revisions } from './protections.js';
+import { readErrors } from './read-errors.js';
 import { reportedCorruption, servedBytes } from './reads.js';
 import { reconciledLogs } from './reconciled-logs.js';
 import { referenceCounts } from './reference-counts.js';
@@ -89,6 +90,7 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   retentions,
   eventQueues,
   revisions,
+  readErrors,
   repairs,
   keptBlocks,
   backups,

@@ -37,6 +37,8 @@ export class Volume extends SimDisk {
   wasWiped = false;
   /** The files of blocks that an operator has deleted. */
   readonly deletedPaths = new Set<string>();
+  /** The intact files whose reads a fault makes fail for now. */
+  readonly unreadable = new Set<SimInode>();
   /** Called for each operation that succeeds, just before it takes effect. */
   readonly watchers = new Set<(use: DiskUse) => void>();
 
