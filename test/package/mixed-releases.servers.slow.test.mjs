@@ -31,7 +31,8 @@ const sourceOf = (home) => `
   import { defineStateMachine } from '${pathToFileURL(home)}/packages/kontiki/dist/index.js';
   const spec = { initial: () => ({ n: 0 }), commands: { add: (state) => ++state.n } };
   export const previous = defineStateMachine(spec);
-  export default defineStateMachine({ ...spec, version: 2, previous });`;
+  const commands = { ...spec.commands, addAgain: spec.commands.add };
+  export default defineStateMachine({ ...spec, version: 2, previous, commands });`;
 
 const skip = unlessKnown(RELEASE);
 const folder = mkdtempSync(join(tmpdir(), 'kontiki-mixed-'));
@@ -75,10 +76,10 @@ test('members are upgraded and rolled back, and either release leads', { skip },
   await restart('n1', 'new');
   await restart('n0', 'old');
   await restart('n2', 'new');
-  await assert.rejects(second.add(), /yet: n0 has not reported its version/);
+  await assert.rejects(second.addAgain(), /yet: n0 has not reported its version/);
   assert.match((await run('member', 'resync', 'n0', '--from', 'n2')).err, /up to 0\.3\.0/);
   await restart('n0', 'new');
-  assert.equal(await second.add(), ++count);
+  assert.equal(await second.addAgain(), ++count);
 });
 
 const DATABASE = `

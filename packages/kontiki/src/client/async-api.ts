@@ -29,6 +29,15 @@ export interface ReadOptions extends CallOptions {
   readonly serverId?: RaftPeerId;
 }
 
+/** @internal */
+export interface PinnedRead {
+  readonly isStale: boolean;
+  readonly signal: AbortSignal | undefined;
+  readonly callId?: number;
+}
+
+const STALE_READ = { kind: 'staleRead', minIndex: 0 } as const;
+
 /**
  * Requests that share long-lived streams. Ordered requests are executed in call order. At most
  * `raft.client.async.outstanding-requests.max` are in flight and the rest are queued in memory, so
@@ -45,6 +54,11 @@ export class AsyncApi {
   constructor(ordered: OrderedAsync, unordered: UnorderedAsync) {
     this.#ordered = ordered;
     this.#unordered = unordered;
+  }
+
+  /** @internal */
+  get isClosed(): boolean {
+    return this.#unordered.isClosed;
   }
 
   /** An ordered write. */
@@ -83,6 +97,28 @@ export class AsyncApi {
       undefined,
       signalOf('async().sendReadAfterWrite', options),
     );
+  }
+
+  /** Like `sendReadAfterWrite`, but it may reject with UnansweredRead. @internal */
+  sendReadOnce(message: Uint8Array, signal: AbortSignal | undefined): Promise<RaftClientReply> {
+    const call = this.#ordered.start(READ_AFTER_WRITE, message, undefined, signal);
+    call.isSentOnce = true;
+    return call.promise;
+  }
+
+  /**
+   * Returns a function that makes one attempt of a read at one server. All attempts have one call
+   * id, by default a new one.
+   *
+   * @internal
+   */
+  readerAt(
+    serverId: RaftPeerId,
+    message: Uint8Array,
+    { isStale, signal, callId = this.#unordered.nextCallId() }: PinnedRead,
+  ): () => Promise<RaftClientReply> {
+    const type = isStale ? STALE_READ : READ_AFTER_WRITE;
+    return () => this.#unordered.send(type, message, serverId, signal, { callId });
   }
 
   /** An ordered read at the leader that may be stale, regardless of the servers' read option. */

@@ -13,6 +13,8 @@ export class OrderedCall extends AbortableDeferred<RaftClientReply> implements R
   readonly toLeader: boolean;
   /** True for the client's own first request, whose result nobody awaits (spec: client 9). */
   readonly isDummy: boolean;
+  /** A read that fails with UnansweredRead where it would be resent after a server's silence. */
+  isSentOnce = false;
   callId = 0;
   repliedCallIds: readonly number[] = [];
   seqNum = 0;

@@ -20,6 +20,7 @@ import type { ClientCore } from './client-core.js';
 import type { OrderedCall } from './ordered-call.js';
 import { isRejected } from './rejection.js';
 import { Attempts } from './retry.js';
+import { isSilentFailure, SUSPECT_MS, UnansweredRead } from './unanswered-read.js';
 
 /** Larger content is sent from the caller's memory, where that is safe. */
 const COPIED_BYTES_MAX = 64 * 1_024;
@@ -151,6 +152,7 @@ export class SlidingWindow implements RequestStreamListener {
       this.#pump();
       return;
     }
+    if (isSilentFailure(error)) this.#rejectSuspects(inFlight, serverId, error);
     const isOfFirst = this.#isOfFirst(inFlight, error);
     const first = this.#calls.at(0);
     const awaited = this.#countAwaited(inFlight);
@@ -160,6 +162,18 @@ export class SlidingWindow implements RequestStreamListener {
     else this.#onAttemptFailed(serverId, awaited, error, isOfFirst);
     // Their permits admit other requests, behind the remaining ones.
     for (const call of aborted) this.#onDone(call);
+  }
+
+  /** A read that was sent long after the server fell silent cannot be the cause of the silence. */
+  #rejectSuspects(inFlight: number, serverId: RaftPeerId, error: RaftException): void {
+    const sinceMs = Math.max(this.#calls.at(0)?.sentMs ?? 0, this.#repliedMs);
+    const nowMs = this.#core.runtime.clock.nowMs();
+    for (let i = 0; i < inFlight; i++) {
+      const call = this.#calls.at(i);
+      if (call?.isSentOnce !== true || call.sentMs > sinceMs + SUSPECT_MS) continue;
+      if (nowMs - Math.max(sinceMs, call.sentMs) >= SUSPECT_MS)
+        call.reject(new UnansweredRead(serverId, call.callId, error));
+    }
   }
 
   #countAwaited(inFlight: number): number {

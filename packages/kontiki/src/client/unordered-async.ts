@@ -18,14 +18,24 @@ export class UnorderedAsync {
     core.addOutstanding(this);
   }
 
+  get isClosed(): boolean {
+    return this.#core.isClosed;
+  }
+
+  nextCallId(): number {
+    return this.#core.callIds.next();
+  }
+
+  /** With `once` there is a single attempt, under that call id. */
   send(
     type: RequestType,
     content: Uint8Array | undefined,
     serverId: RaftPeerId | undefined,
     signal: AbortSignal | undefined,
+    once?: { readonly callId: number },
   ): Promise<RaftClientReply> {
     const core = this.#core;
-    const callId = core.callIds.next();
+    const callId = once?.callId ?? this.nextCallId();
     const toLeader = serverId === undefined;
     const body = { callId, toLeader, type, content, repliedCallIds: core.takeReplied(toLeader) };
     const call = new RetryingCall<RaftClientReply>(core, {
@@ -35,6 +45,7 @@ export class UnorderedAsync {
       type,
       content,
       isBlocking: false,
+      isRetried: once === undefined,
       recordsReply: true,
       describe: () => `${type.kind} request ${callId} of ${core.clientId}`,
       attempt: (target, onResult, isAlone) => {

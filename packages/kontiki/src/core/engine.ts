@@ -53,6 +53,7 @@ import type {
   NeededIndices,
   RaftEngine,
   SendToken,
+  StateTrust,
   WatchLevels,
 } from './types.js';
 import { followerInfos, watchLevelsOf } from './views.js';
@@ -155,7 +156,8 @@ class Engine implements RaftEngine {
     if (s.lifeCycle === 'closed') return;
     if (s.timer !== undefined && nowMs >= s.timer.deadlineMs) {
       const timeoutMs = s.drawTimeoutMs();
-      if (s.timer.expire(nowMs, s.config.sleepDeviationThresholdMs, timeoutMs)) {
+      if (s.expectsSilence) s.timer.rearm(nowMs, timeoutMs);
+      else if (s.timer.expire(nowMs, s.config.sleepDeviationThresholdMs, timeoutMs)) {
         // From now on the regular election timeout applies.
         s.firstElection = false;
         const mayCampaign = s.mayCampaign && s.role !== RaftPeerRole.LISTENER;
@@ -171,7 +173,7 @@ class Engine implements RaftEngine {
       onElectionDeadline(s);
     }
     expireTransfer(s);
-    if (!onLeaderTick(s) || !checkOwnProgress(s)) return;
+    if (!onLeaderTick(s) || !(s.expectsSilence || checkOwnProgress(s))) return;
     // A follower that was throttling commits may have fallen silent.
     updateCommit(s);
     checkStaging(s);
@@ -412,6 +414,14 @@ class Engine implements RaftEngine {
 
   setElectionsPaused(paused: boolean, nowMs: number): void {
     pauseElections(this.#at(nowMs), paused);
+  }
+
+  setStateTrust(trust: StateTrust): void {
+    this.#s.stateTrust = trust;
+  }
+
+  expectSilence(untilMs: number): void {
+    this.#s.silence = { term: this.#s.term, untilMs };
   }
 
   get electionsPaused(): boolean {

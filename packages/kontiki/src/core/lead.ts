@@ -149,7 +149,7 @@ export function checkQuorum(s: CoreState): boolean {
   const { leader, nowMs } = s;
   if (leader === undefined) return false;
   const maxMs = s.config.rpcTimeoutMaxMs;
-  if (nowMs - leader.startedMs < maxMs) return true;
+  if (nowMs - leader.startedMs < maxMs || s.expectsSilence) return true;
   const graceMs = nowMs - leader.stallEndMs <= maxMs ? leader.stallMs : 0;
   const active = hasMajority(s.configurations.current, (id) => {
     if (id === s.selfId) return true;

@@ -19,7 +19,7 @@ import { MetadataEntries } from './metadata-entries.js';
 import type { Progress } from './progress.js';
 import { TransferBackoff } from './transfer-backoff.js';
 import { settleTransfer, type Transfer } from './transfer-state.js';
-import type { LeaderCheck } from './types.js';
+import type { LeaderCheck, StateTrust } from './types.js';
 
 /** A candidate's current round of vote requests (spec: consensus 2.3). */
 export interface Election {
@@ -134,6 +134,9 @@ export class CoreState implements Candidate {
   transfer: Transfer | undefined;
   /** No election is started (spec: H-12). */
   electionsPaused = false;
+  stateTrust: StateTrust = 'trusted';
+  /** See `RaftEngine.expectSilence`. */
+  silence: { readonly term: number; readonly untilMs: number } | undefined;
   /** The division is paused (spec: consensus 1.6). */
   paused = false;
   /** The known configuration may be older than the snapshot. */
@@ -326,6 +329,13 @@ export class CoreState implements Candidate {
     return this.appliedIndex < this.stalledApplyIndex;
   }
 
+  get expectsSilence(): boolean {
+    const { silence } = this;
+    return (
+      silence?.term === this.term && this.nowMs < silence.untilMs && this.leaderId !== undefined
+    );
+  }
+
   /**
    * The server is not paused, not installing a snapshot and not waiting for a stalled disk. One
    * that has given way for lack of progress campaigns last: only it may have the whole log.
@@ -333,7 +343,7 @@ export class CoreState implements Candidate {
   get mayCampaign(): boolean {
     const sinceStallMs = this.nowMs - (this.unprovenStallsMs.at(-1) ?? Number.NEGATIVE_INFINITY);
     const hasGivenWay = this.hasApplyStalled || sinceStallMs < this.config.stepDownWaitTimeMs;
-    if (hasGivenWay && this.priorityCounts) return false;
+    if ((hasGivenWay || this.stateTrust !== 'trusted') && this.priorityCounts) return false;
     const isStalled =
       this.flushIndex === this.stalledFlushIndex && this.flushIndex < this.log.lastIndex;
     return !this.electionsPaused && !this.paused && !this.replacing && !isStalled;

@@ -22,7 +22,7 @@ export function onStartLeaderElection(
 
 function accepts(s: CoreState, { leaderId, leaderLastEntry }: TimeoutNow): boolean {
   if (leaderLastEntry === undefined || s.electionsPaused || s.replacing) return false;
-  if (s.logFailure !== undefined) return false;
+  if (s.logFailure !== undefined || s.stateTrust === 'outvoted') return false;
   const { term } = leaderLastEntry;
   if (term < s.term) return false;
   if (term === s.term && s.leaderId !== undefined && s.leaderId !== leaderId) return false;

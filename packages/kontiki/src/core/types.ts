@@ -66,6 +66,12 @@ export type AppendOffer =
 /** Why a leader check failed. */
 export type LeaderCheck = 'ok' | 'notLeader' | 'notReady' | 'steppingDown';
 
+/**
+ * What is known of a member's state. One that is not trusted campaigns only when no other has won
+ * for long, since only it may have the whole log. One that is outvoted refuses a transfer too.
+ */
+export type StateTrust = 'trusted' | 'doubted' | 'outvoted';
+
 /** Progress of one follower, for replies, metrics and group info. */
 export interface FollowerInfo {
   readonly peerId: RaftPeerId;
@@ -264,6 +270,12 @@ export interface RaftEngine {
   /** While paused, this server starts no election. */
   setElectionsPaused(paused: boolean, nowMs: number): void;
   readonly electionsPaused: boolean;
+  setStateTrust(trust: StateTrust): void;
+  /**
+   * Until `untilMs` or the end of the term, silence is no sign of failure: a follower keeps its
+   * leader, and a leader keeps its role. Leases and read indices do not depend on this.
+   */
+  expectSilence(untilMs: number): void;
 
   nextFor(peerId: RaftPeerId, nowMs: number): AppendOffer;
   /**

@@ -46,6 +46,8 @@ export function onVoteRequest(s: CoreState, requestId: number, request: VoteRequ
     s.emit({ kind: 'failVote', requestId, malformed: implausible(request.candidateTerm) });
     return;
   }
+  // A leader that campaigns has lost its role, so its announcement no longer holds.
+  if (request.candidateId === s.leaderId) s.silence = undefined;
   const admission = checkCandidate(s, request);
   const accepted = admission === 'accepted';
   const isElection = !request.preVote;
@@ -128,7 +130,7 @@ function mayVote(s: CoreState): boolean {
  */
 function hearsLeader(s: CoreState): boolean {
   if (s.leaderId === undefined) return false;
-  return s.nowMs - s.leaderHeardMs < s.config.rpcTimeoutMinMs;
+  return s.expectsSilence || s.nowMs - s.leaderHeardMs < s.config.rpcTimeoutMinMs;
 }
 
 function isCandidateLogNewer(s: CoreState, request: VoteRequest): boolean {

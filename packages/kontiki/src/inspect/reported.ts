@@ -37,19 +37,16 @@ export function stateFindings(survey: Survey): Finding[] {
     const difference = differenceOf(survey, id);
     if (difference === undefined) return [];
     const base = { severity: 'error', cause: 'stateDiffers', member: id } as const;
+    const entry = notesOf(bestInformed(survey))[`outcome.${id}`];
+    const cause = entry === undefined ? '' : `entry ${entry} had another outcome there, so `;
     if (difference === 'outvoted') {
       const what = `the state of ${id} differs from that of the majority`;
-      return [{ ...base, what, next: `${SAME_CODE} run \`kontiki member resync ${id}\`` }];
+      return [{ ...base, what, next: `${cause}${SAME_CODE} run \`kontiki member resync ${id}\`` }];
     }
     const what = `the state of ${id} differs from that of others, and no state has a majority`;
     const command = `\`kontiki member resync ${id} --from MEMBER\``;
-    return [
-      {
-        ...base,
-        what,
-        next: `${SAME_CODE} choose the state to keep, and unless it is this one, run ${command}`,
-      },
-    ];
+    const choice = `choose the state to keep, and unless it is this one, run ${command}`;
+    return [{ ...base, what, next: `${cause}${SAME_CODE} ${choice}` }];
   });
 }
 

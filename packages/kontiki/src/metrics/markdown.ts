@@ -23,8 +23,9 @@ serve these paths over HTTP:
 - \`/readyz\`: 200 when the server is a running member of each of its groups, knows the leader, and
   has applied everything that was committed when it first heard from a leader. After that it may
   lag by up to 10,000 entries. Otherwise 503, with the reason for each group; also 503 once its TLS
-  certificate, CA or revocation list has expired, and while it
-  [makes no progress](timeouts.md#a-leader-that-makes-no-progress).
+  certificate, CA or revocation list has expired, while it
+  [makes no progress](timeouts.md#a-leader-that-makes-no-progress), and while its typed state
+  [differs](differing-states.md#what-the-member-does).
 
 \`deploy/alerts.yaml\` has alerts for a member that makes no progress, or whose state differs.
 

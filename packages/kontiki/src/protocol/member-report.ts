@@ -22,11 +22,33 @@ export interface DigestReply {
   readonly tookMs: number;
 }
 
+export interface LeaderOutcomes {
+  readonly oldestIndex: number;
+  readonly recheckIndex: number;
+  readonly firstIndex: number;
+  readonly hashes: Uint8Array;
+  readonly askedIndices: number[];
+}
+
+export interface FollowerOutcomes {
+  readonly nextIndex: number;
+  readonly differs: boolean;
+  readonly hasLed: boolean;
+  readonly answers: { readonly index: number; readonly hash: number }[];
+}
+
+export interface OutcomeDifference {
+  readonly memberId: RaftPeerId;
+  readonly index: number;
+  readonly hasLed: boolean;
+}
+
 export interface DigestVerdict {
   readonly index: number;
   readonly serial: number;
   readonly outvoted: RaftPeerId[];
   readonly disputed: RaftPeerId[];
+  readonly outcomes: OutcomeDifference[];
 }
 
 export interface MemberReport {
@@ -38,6 +60,9 @@ export interface MemberReport {
   readonly canDigest?: boolean;
   readonly urgesRound?: boolean;
   readonly wantedEntries?: number;
+  readonly leaderOutcomes?: LeaderOutcomes | undefined;
+  readonly followerOutcomes?: FollowerOutcomes | undefined;
+  readonly silenceSerial?: number;
 }
 
 /** A serial has 32 bits on the wire, and a peer may send the highest. */

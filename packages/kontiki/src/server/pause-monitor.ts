@@ -14,6 +14,8 @@ export interface PauseMonitorOptions {
   readonly closeMs: number;
   /** Records stall durations in milliseconds, including those too short to be logged. */
   readonly stalls: Histogram;
+  /** Whether the pause was announced to the other members, as that of a migration is. */
+  isExcused?(): boolean;
   stepDown(): void;
   close(failure: ProcessPausedError): void;
 }
@@ -54,7 +56,8 @@ export class PauseMonitor {
     if (pauseMs >= STALL_MIN_MS) stalls.record(pauseMs);
     if (pauseMs <= thresholdMs) return;
     const text = `the process was paused for ${Math.round(pauseMs)} ms`;
-    if (pauseMs > closeMs) {
+    const isExcused = this.#options.isExcused?.() === true;
+    if (pauseMs > closeMs && !isExcused) {
       const failure = new ProcessPausedError(
         `${text}, longer than raft.server.close.threshold (${closeMs} ms): start the server ` +
           'again, and raise that setting if it should go on after such a pause',
@@ -64,6 +67,6 @@ export class PauseMonitor {
       return;
     }
     logger.log('warn', text, { pauseMs });
-    if (pauseMs > stepDownMs) this.#options.stepDown();
+    if (pauseMs > stepDownMs && !isExcused) this.#options.stepDown();
   }
 }

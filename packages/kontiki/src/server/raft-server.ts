@@ -458,6 +458,7 @@ export class RaftServer {
       stepDownMs: engine.stepDownWaitTimeMs,
       closeMs: closeThresholdMs,
       stalls: this.processMetrics.instruments(PROCESS_METRICS).stall,
+      isExcused: () => [...this.#hosted.values()].some(({ excusesPause }) => excusesPause),
       stepDown: () => {
         for (const division of this.#hosted.values()) division.stepDownAfterPause();
       },

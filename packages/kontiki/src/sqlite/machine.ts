@@ -4,12 +4,14 @@ import { RaftIOException } from '../protocol/exceptions.js';
 import type { TermIndex } from '../protocol/term-index.js';
 import { Semaphore } from '../runtime/semaphore.js';
 import { DurableStateMachine } from '../statemachine/durable-state-machine.js';
+import { OUTCOMES } from '../statemachine/outcomes.js';
 import { REFUSED_CODE } from '../statemachine/refused-code.js';
 import type { CodeInfo, StateMachineDigestApi, TransactionContext } from '../statemachine/types.js';
 import { StorageCorruptedError } from '../storage/errors.js';
 import { dirname, join } from '../storage/paths.js';
 import { describeEntry, Interpreter } from '../typed/interpreter.js';
 import { parseEntry, timeOf } from '../typed/messages.js';
+import { outcomeHashOf } from '../typed/outcome-hash.js';
 import { type Program, programAt } from '../typed/program.js';
 import type { TypedMachineOptions } from '../typed/types.js';
 import { Checkpoints } from './checkpoints.js';
@@ -48,6 +50,7 @@ export class SqliteStateMachine extends DurableStateMachine {
   readonly digestApi: StateMachineDigestApi = {
     digest: (captured, signal) => this.#digest(captured, signal),
   };
+  readonly [OUTCOMES] = { lastHash: 0, coversChanges: true };
   readonly #newest: Program;
   readonly #driver: Driver;
   readonly #interpreter: Interpreter;
@@ -97,7 +100,9 @@ export class SqliteStateMachine extends DurableStateMachine {
       const entry = parseEntry(context.logData);
       state.session.useRules(rulesOf(entry), Math.max(state.nowMs, timeOf(entry)));
       state.beginEntry(logEntry);
-      const message = this.#interpreter.applyTransaction(context);
+      const { changes } = state.session;
+      const message = changes.during(() => this.#interpreter.applyTransaction(context));
+      this[OUTCOMES].lastHash = outcomeHashOf(message, this.#newest.codec, changes.sum);
       if (state.session.failure !== undefined) throw state.session.failure;
       if (body !== undefined)
         state.replies.add(body.clientId, body.callId, { logIndex: logEntry.index, message });

@@ -8,6 +8,7 @@ import {
 } from '../typed/errors.js';
 import { requireSynchronous, type StateAccess } from '../typed/interpreter.js';
 import type { Handler, Program } from '../typed/program.js';
+import { ChangeHash } from './change-hash.js';
 import { databaseOf, type Executor } from './database.js';
 import { replaceDateFunctions, storedDateFunctions } from './date-functions.js';
 import {
@@ -84,6 +85,7 @@ export class Session {
   /** Why a statement was last refused, for `checkStateMachine`. */
   refusal: UnsupportedSqlError | undefined;
   readonly connection: Connection;
+  readonly changes: ChangeHash;
   readonly #parsed = new Map<string, Parsed>();
   readonly #savepoint: Record<'open' | 'rollBack' | 'release', Statement>;
   readonly #electionTimeoutMs: number | undefined;
@@ -106,6 +108,7 @@ export class Session {
     this.#electionTimeoutMs = electionTimeoutMs;
     this.#ownRules = commonRules(driver);
     this.#commandRules = this.#ownRules;
+    this.changes = new ChangeHash(connection);
     this.#savepoint = {
       open: connection.prepare('SAVEPOINT command'),
       rollBack: connection.prepare('ROLLBACK TO command'),
@@ -397,6 +400,7 @@ export class Session {
     if (this.#call?.kind === 'query')
       this.#refuse('a query must not change the database: make it a command');
     if (this.#changed === 'none') this.must(() => this.#savepoint.open.run());
+    this.must(() => this.changes.before(effect));
     if (this.#changed !== 'schema') this.#changed = effect;
     if (effect === 'schema') this.#forgetSchema();
   }
@@ -433,9 +437,12 @@ export class Session {
 
   #translated<Result>(work: () => Result): Result {
     this.#dateRefusal = undefined;
+    const { sum } = this.changes;
     try {
       return work();
     } catch (error) {
+      // Which rows a statement has reached before it failed depends on SQLite's plan.
+      this.changes.sum = sum;
       throw this.#errorFor(error);
     }
   }

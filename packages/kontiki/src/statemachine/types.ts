@@ -73,6 +73,14 @@ export interface StateMachineServer {
    * that has never reported, or runs Ratis or a release up to 0.3.0.
    */
   codeOfPeers?(): ReadonlyMap<RaftPeerId, CodeInfo | undefined>;
+  /**
+   * On the leader: announces with its next request that the event loops of the members may be
+   * blocked for long, so that no election follows. The result ends that: at once, or when a
+   * majority has applied all that is committed now.
+   *
+   * @internal
+   */
+  announceSilence?(): ((awaitsFollowers: boolean) => void) | undefined;
 }
 
 /**

@@ -9,7 +9,6 @@ import type { CallOptions } from '../client/request-types.js';
 import { type OptionTypesOf, requireOptions, requireTimeout } from '../common/option-checks.js';
 import { printable } from '../common/printable.js';
 import type { Runtime } from '../common/runtime.js';
-import { ReadException, ReadIndexException } from '../protocol/exceptions.js';
 import type { RaftClientReply } from '../protocol/requests.js';
 import type { RetryAction, RetryEvent, RetryPolicy } from '../protocol/retry/policy.js';
 import { RETRY_FOREVER_NO_SLEEP } from '../protocol/retry/simple-policies.js';
@@ -19,8 +18,10 @@ import { decodeReply, needsMigration } from './define.js';
 import { CallTimeoutError } from './errors.js';
 import { encodeRequest, MIGRATE, requestHead } from './messages.js';
 import { type Program, programOf } from './program.js';
+import { QuerySender } from './query-sender.js';
 import { errorOfRefusal } from './thrown.js';
-import type { StateMachineDefinition, TypedCallOptions } from './types.js';
+import { sizeErrorOf } from './too-large.js';
+import type { StateMachineDefinition, TypedCallOptions, TypedQueryOptions } from './types.js';
 
 /** The options of `connect`. */
 export interface ConnectOptions extends ConnectClientOptions {
@@ -46,8 +47,12 @@ export type ClientOf<Definition> =
 
 const OPTIONS: OptionTypesOf<ConnectOptions> = { ...CONNECT_OPTIONS, timeoutMs: 'number' };
 const CALL_OPTIONS: OptionTypesOf<TypedCallOptions> = { signal: 'signal', timeoutMs: 'number' };
+const QUERY_OPTIONS: OptionTypesOf<TypedQueryOptions> = {
+  ...CALL_OPTIONS,
+  member: 'string',
+  stale: 'boolean',
+};
 const TIMEOUT_MS = 30_000;
-const READ_RETRY_MS = 50;
 const FAILURES_MAX = 5;
 
 /** The latest distinct reasons for retries, to explain a timeout. */
@@ -90,7 +95,7 @@ class Caller {
   readonly #program: Program;
   readonly #raft: RaftClient;
   readonly #timeoutMs: number;
-  readonly #timers: Runtime['timers'];
+  readonly #queries: QuerySender;
   readonly #deadlines: Deadlines;
   readonly #failures: RecentFailures;
 
@@ -104,7 +109,7 @@ class Caller {
     this.#program = program;
     this.#raft = raft;
     this.#timeoutMs = timeoutMs;
-    this.#timers = runtime.timers;
+    this.#queries = new QuerySender(raft.async(), runtime, (error) => failures.record(error));
     this.#deadlines = new Deadlines(runtime);
     this.#failures = failures;
   }
@@ -113,8 +118,9 @@ class Caller {
     const program = this.#program;
     const head = requestHead(program.version, name);
     const api = this.#raft.async();
-    return async (input?: unknown, options?: TypedCallOptions): Promise<unknown> => {
-      if (options !== undefined) requireOptions(name, options, CALL_OPTIONS);
+    const known = isCommand ? CALL_OPTIONS : QUERY_OPTIONS;
+    return async (input?: unknown, options?: TypedQueryOptions): Promise<unknown> => {
+      if (options !== undefined) requireOptions(name, options, known);
       const timeoutMs = options?.timeoutMs ?? this.#timeoutMs;
       requireTimeout(name, 'timeoutMs', timeoutMs);
       const message = encodeRequest(head, input, program.codec);
@@ -122,10 +128,11 @@ class Caller {
       let reply: Uint8Array | undefined;
       try {
         const { call } = limit;
-        const sent = isCommand ? api.send(message, call) : this.#read(message, call);
+        const sent = isCommand ? api.send(message, call) : this.#read(name, message, call, options);
         reply = (await sent).message;
       } catch (error) {
-        throw error === EXPIRED ? this.#timeout(name, isCommand, timeoutMs) : errorOfRefusal(error);
+        if (error === EXPIRED) throw this.#timeout(name, isCommand, timeoutMs);
+        throw sizeErrorOf(error, name, isCommand) ?? errorOfRefusal(error);
       } finally {
         limit.release();
       }
@@ -134,25 +141,22 @@ class Caller {
   }
 
   /** The first query of a client of a new version may have to migrate the state. */
-  async #read(message: Uint8Array, call: CallOptions): Promise<RaftClientReply> {
-    const reply = await this.#readWithRetries(message, call);
-    if (!needsMigration(reply.message)) return reply;
-    const { version, codec } = this.#program;
-    const migration = encodeRequest(requestHead(version, MIGRATE), null, codec);
-    decodeReply(this.#program, (await this.#raft.async().send(migration, call)).message);
-    return this.#readWithRetries(message, call);
-  }
-
-  /** The ordered path retries writes during an election, but lets reads fail. */
-  async #readWithRetries(message: Uint8Array, call: CallOptions): Promise<RaftClientReply> {
-    for (;;) {
-      try {
-        return await this.#raft.async().sendReadAfterWrite(message, call);
-      } catch (error) {
-        if (!(error instanceof ReadIndexException || error instanceof ReadException)) throw error;
-        this.#failures.record(error);
-        await new Promise<void>((resolve) => this.#timers.schedule(READ_RETRY_MS, resolve));
-      }
+  async #read(
+    name: string,
+    message: Uint8Array,
+    call: CallOptions,
+    { member, stale: isStale = false }: TypedQueryOptions = {},
+  ): Promise<RaftClientReply> {
+    const first = member ?? (isStale ? this.#raft.leaderId : undefined);
+    const query = { name, message, signal: call.signal, member: first, isStale };
+    for (let reply = await this.#queries.send(query); ; ) {
+      if (!needsMigration(reply.message)) return reply;
+      const { version, codec } = this.#program;
+      const migration = encodeRequest(requestHead(version, MIGRATE), null, codec);
+      decodeReply(this.#program, (await this.#raft.async().send(migration, call)).message);
+      reply = await this.#queries.send({ ...query, member: undefined });
+      // A follower may know of an upgrade before the leader does.
+      if (needsMigration(reply.message)) await this.#queries.pause();
     }
   }
 

@@ -109,6 +109,37 @@ export class CallTimeoutError extends KontikiError {
 }
 
 /**
+ * The input of a call does not fit in a log entry or a request. Nothing was changed.
+ *
+ * What to do: split the input, or raise the limits as `docs/large-values.md` describes.
+ */
+export class InputTooLargeError extends KontikiError {
+  /** Identifies this kind of error in every release. */
+  readonly code = 'KONTIKI_INPUT_TOO_LARGE';
+}
+
+/**
+ * The result of a call does not fit in a reply. A command has been applied all the same.
+ *
+ * What to do: return less, or raise `raft.grpc.message.size.max` on servers and clients.
+ */
+export class ResultTooLargeError extends KontikiError {
+  /** Identifies this kind of error in every release. */
+  readonly code = 'KONTIKI_RESULT_TOO_LARGE';
+}
+
+/**
+ * A member ended, or became unreachable, after it had a query for some time. The client did not
+ * take the query to another member, because the query may be the cause.
+ *
+ * What to do: read that member's log. Call again if it failed for another reason.
+ */
+export class QueryInterruptedError extends KontikiError {
+  /** Identifies this kind of error in every release. */
+  readonly code = 'KONTIKI_QUERY_INTERRUPTED';
+}
+
+/**
  * An error that a command or query threw on the server, with its `name`, `message`, `code` and
  * other enumerable properties. The state is unchanged.
  */

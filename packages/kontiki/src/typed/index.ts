@@ -4,7 +4,10 @@ export { defineStateMachine } from './define.js';
 export {
   CallTimeoutError,
   CommandError,
+  InputTooLargeError,
   InvalidInputError,
+  QueryInterruptedError,
+  ResultTooLargeError,
   StateVersionError,
   UnknownCommandError,
   UnsupportedValueError,
@@ -26,4 +29,5 @@ export type {
   StateMachineSpec,
   TypedCallOptions,
   TypedMachineOptions,
+  TypedQueryOptions,
 } from './types.js';

@@ -4,7 +4,7 @@ import { printable } from '../common/printable.js';
 import type { CodeInfo, StateMachineServer, TransactionContext } from '../statemachine/types.js';
 import { LoggedContext } from './context.js';
 import { StateVersionError } from './errors.js';
-import { codeInfoOf, requireAllCanApply } from './member-code.js';
+import { codeInfoOf, commonProgram, requireAllCanApply } from './member-code.js';
 import {
   encodeEntry,
   encodeRequest,
@@ -57,13 +57,6 @@ export interface InterpreterHost {
   appliedIndex(): number;
 }
 
-/**
- * A trial of a migration that outlasts the election timeout costs the leadership, so its entry is
- * lost. The trial therefore counts for this many times its own length, for the next leadership.
- */
-const TRIAL_FACTOR = 20;
-const SLOW_TRIAL_MS = 150;
-
 export function requireSynchronous(result: unknown, name: string): void {
   if (!(result instanceof Promise)) return;
   // The caller is told below; its later rejection must not end the process.
@@ -92,10 +85,6 @@ export class Interpreter {
   readonly #newest: Program;
   readonly #host: InterpreterHost;
   readonly #gate = new MigrationGate();
-  /** The last migration that was tried out with success. */
-  #tried:
-    | { readonly version: number; readonly index: number; readonly untilMs: number }
-    | undefined;
   /** The commands of the state's version that these peers can apply. */
   #allowed = { peers: undefined as unknown, handlers: new Set<Handler | undefined>() };
   /** The commands and queries of which a likely bug was logged. */
@@ -165,17 +154,19 @@ export class Interpreter {
     }
   }
 
-  /** The program that runs a request. Throws StateVersionError. */
-  #programFor(request: Request): Program {
+  /**
+   * The program that runs a request. That of a newer client is run by the highest version that all
+   * members have, if that version has a call of its name and kind. Throws StateVersionError.
+   */
+  #programFor({ name, version }: Request, kind: Handler['kind']): Program {
     const stateVersion = this.#host.state().version;
-    const version = Math.max(request.version, stateVersion);
-    if (version > this.#newest.version) {
-      requireAllCanApply(this.#host.server(), this.codeInfo, {
-        name: MIGRATE,
-        version,
-        stateVersion,
-      });
-    }
+    if (version <= stateVersion) return programAt(this.#newest, stateVersion);
+    const server = this.#host.server();
+    const common = commonProgram(server, this.#newest, this.codeInfo, { version, stateVersion });
+    if (common !== undefined && (name === MIGRATE || common.handlers.get(name)?.kind === kind))
+      return common;
+    const wanted = { name: kind === 'command' ? name : MIGRATE, version, stateVersion };
+    if (common?.version !== version) requireAllCanApply(server, this.codeInfo, wanted);
     return programAt(this.#newest, version);
   }
 
@@ -183,7 +174,7 @@ export class Interpreter {
   #start(context: TransactionContext): Promise<void> | undefined {
     const request = parseRequest(context.logData);
     const { name, bytes, inputStart } = request;
-    const program = this.#programFor(request);
+    const program = this.#programFor(request, 'command');
     const schema = name === MIGRATE ? undefined : handlerOf(program, 'command', name).schema;
     const input = decodeInput(request, program);
     if (schema === undefined) return this.#log(context, bytes, program, name);
@@ -204,6 +195,8 @@ export class Interpreter {
     const { clock, random } = server.runtime;
     const { version, previous } = program;
     const stateVersion = this.#host.state().version;
+    // The state was migrated while a schema checked the input.
+    if (version < stateVersion) return this.#start(context);
     this.#requireAllCanApply(program, name, stateVersion);
     // `checkStateMachine` has no group, and takes no writes of the state machine.
     if (server.codeOfPeers !== undefined && !this.#gate.isOwn(context.logData)) {
@@ -235,30 +228,20 @@ export class Interpreter {
   /** A migration is tried out first, since none can fail once it is in the log. */
   #tryMigration(program: Program): void {
     const { clock } = this.#host.server().runtime;
-    const { version } = program;
-    const index = this.#host.appliedIndex();
-    const fromMs = clock.nowMs();
-    const tried = this.#tried;
-    if (tried?.version === version && (tried.index === index || fromMs < tried.untilMs)) return;
-    this.#migrate(program, true);
-    const tookMs = clock.nowMs() - fromMs;
-    this.#tried = {
-      version,
-      index,
-      untilMs: fromMs + (tookMs < SLOW_TRIAL_MS ? 0 : TRIAL_FACTOR * tookMs),
-    };
+    const trial = (): void => this.#migrate(program, true);
+    this.#gate.tryOut(program.version, this.#host.appliedIndex(), clock, trial);
   }
 
   #query(request: Request): Promise<Uint8Array> | Uint8Array {
-    const program = this.#programFor(request);
+    const program = this.#programFor(request, 'query');
     const { name } = request;
     const handler = handlerOf(program, 'query', name);
     const run = (input: unknown): Uint8Array => {
       const { version } = this.#host.state();
       if (version === 0 || version === program.version)
         return this.#run(program, name, handler, input, undefined);
-      if (version < program.version) return Uint8Array.of(ReplyStatus.NEEDS_MIGRATION);
-      throw new StateVersionError('the state was migrated meanwhile: call again');
+      // The client asks again after this, also if the state was migrated while a schema ran.
+      return Uint8Array.of(ReplyStatus.NEEDS_MIGRATION);
     };
     const input = decodeInput(request, program);
     return handler.schema === undefined ? run(input) : validated(name, handler.schema, input, run);

@@ -1,6 +1,7 @@
 import type { StateMachineBody } from '../proto/wire/types.js';
 import { BaseStateMachine } from '../statemachine/base-state-machine.js';
 import { digestChunks } from '../statemachine/digest-chunks.js';
+import { OUTCOMES } from '../statemachine/outcomes.js';
 import type {
   CodeInfo,
   SnapshotInfo,
@@ -8,6 +9,7 @@ import type {
   TransactionContext,
 } from '../statemachine/types.js';
 import { describeEntry, Interpreter } from './interpreter.js';
+import { outcomeHashOf } from './outcome-hash.js';
 import { type Program, programAt } from './program.js';
 import { readSnapshot, snapshotContent } from './snapshot-file.js';
 import { MemoryState } from './state/memory-state.js';
@@ -34,6 +36,7 @@ export class TypedStateMachine extends BaseStateMachine {
         return digestChunks('typed-1', text, this.server.runtime.timers, signal);
       }),
   };
+  readonly [OUTCOMES] = { lastHash: 0, coversChanges: false };
   readonly #newest: Program;
   readonly #interpreter: Interpreter;
   #state = new MemoryState();
@@ -57,7 +60,9 @@ export class TypedStateMachine extends BaseStateMachine {
   }
 
   applyTransaction(context: TransactionContext): Uint8Array {
-    return this.#interpreter.applyTransaction(context);
+    const reply = this.#interpreter.applyTransaction(context);
+    this[OUTCOMES].lastHash = outcomeHashOf(reply, this.#newest.codec, 0);
+    return reply;
   }
 
   query(message: Uint8Array): Promise<Uint8Array> | Uint8Array {

@@ -47,17 +47,36 @@ export function obstacleOf(
   return features.has(featureOf(version, name)) ? undefined : `runs ${label} without this command`;
 }
 
+function membersBehind(server: StateMachineServer, own: CodeInfo, wanted: Wanted): string[] {
+  const members = [[server.id, own] as const, ...(server.codeOfPeers?.() ?? [])];
+  return members.flatMap(([id, code]) => {
+    const obstacle = obstacleOf(code, wanted);
+    return obstacle === undefined ? [] : `${id} ${obstacle}`;
+  });
+}
+
+/** The highest version up to `version` that the state has, or that all members can migrate to. */
+export function commonProgram(
+  server: StateMachineServer,
+  newest: Program,
+  own: CodeInfo,
+  { version, stateVersion }: Omit<Wanted, 'name'>,
+): Program | undefined {
+  for (let one: Program | undefined = newest; one !== undefined; one = one.previous) {
+    if (one.version === stateVersion) return one;
+    const wanted = { name: MIGRATE, version: one.version, stateVersion };
+    if (one.version <= version && membersBehind(server, own, wanted).length === 0) return one;
+  }
+  return undefined;
+}
+
 /** Throws StateVersionError, which names the members that are behind. */
 export function requireAllCanApply(
   server: StateMachineServer,
   own: CodeInfo,
   wanted: Wanted,
 ): void {
-  const members = [[server.id, own] as const, ...(server.codeOfPeers?.() ?? [])];
-  const behind = members.flatMap(([id, code]) => {
-    const obstacle = obstacleOf(code, wanted);
-    return obstacle === undefined ? [] : `${id} ${obstacle}`;
-  });
+  const behind = membersBehind(server, own, wanted);
   if (behind.length === 0) return;
   const what = wanted.name === MIGRATE ? '' : `"${wanted.name}" of `;
   throw new StateVersionError(

@@ -1,4 +1,5 @@
-import { messageOf } from '../common/errors.js';
+import { messageOf, toError } from '../common/errors.js';
+import type { Clock } from '../common/runtime.js';
 import { RaftIOException, StateMachineException } from '../protocol/exceptions.js';
 import type { StateMachineServer } from '../statemachine/types.js';
 import { encodeRequest, MIGRATE, requestHead } from './messages.js';
@@ -6,15 +7,32 @@ import type { Program } from './program.js';
 import { errorOfRefusal } from './thrown.js';
 
 /**
+ * A slow trial counts for this many times its own length. If it has failed, calls get its error
+ * meanwhile. If it has cost the leadership, as with followers of 0.4.0, it counts for the next one.
+ */
+const TRIAL_FACTOR = 20;
+const SLOW_TRIAL_MS = 150;
+
+interface Trial {
+  readonly version: number;
+  /** The last entry of the state that it has met. */
+  readonly index: number;
+  readonly untilMs: number;
+  readonly failure: Error | undefined;
+}
+
+/**
  * A migration that fails once it is in the log stops every member, so the leader tries it out. That
  * proves something only for the very state that the migration will meet. So new commands wait here
  * while the leader logs two entries of its own: one without effect, after whose apply no command is
- * in flight, and the migration.
+ * in flight, and the migration. The first one also announces that the members will be blocked.
  */
 export class MigrationGate {
   readonly #interruptions = new WeakSet<object>();
   #closed: Promise<unknown> | undefined;
   #ownMessage: Uint8Array | undefined;
+  #trial: Trial | undefined;
+  #endSilence: ((awaitsFollowers: boolean) => void) | undefined;
 
   isOwn(message: Uint8Array): boolean {
     return message === this.#ownMessage;
@@ -34,11 +52,41 @@ export class MigrationGate {
 
   /** Rejects with the StateVersionError of the trial, or with an interruption. */
   migrate(server: StateMachineServer, from: number, to: Program): Promise<void> {
+    const failure = this.#recentTrial(to.version, server.runtime.clock)?.failure;
+    if (failure !== undefined) return Promise.reject(failure);
+    this.#endSilence = server.announceSilence?.();
     const migrated = this.#write(server, from, to).finally(() => {
       this.#closed = undefined;
+      this.#endSilence?.(true);
     });
     this.#closed = Promise.allSettled([migrated]);
     return migrated;
+  }
+
+  /** Runs `trial` for the state after the entry `index`, unless that is done. Throws as it does. */
+  tryOut(version: number, index: number, clock: Clock, trial: () => void): void {
+    const isSame = this.#trial?.version === version && this.#trial.index === index;
+    let done = isSame ? this.#trial : this.#recentTrial(version, clock);
+    if (done === undefined) {
+      const fromMs = clock.nowMs();
+      let failure: Error | undefined;
+      try {
+        trial();
+      } catch (error) {
+        failure = toError(error);
+      }
+      const tookMs = clock.nowMs() - fromMs;
+      const isSlow = tookMs >= SLOW_TRIAL_MS;
+      if (!isSlow) this.#endSilence?.(false);
+      done = { version, index, untilMs: fromMs + (isSlow ? TRIAL_FACTOR * tookMs : 0), failure };
+      this.#trial = done;
+    }
+    if (done.failure !== undefined) throw done.failure;
+  }
+
+  #recentTrial(version: number, clock: Clock): Trial | undefined {
+    const trial = this.#trial;
+    return trial?.version === version && clock.nowMs() < trial.untilMs ? trial : undefined;
   }
 
   async #write(

@@ -11,6 +11,7 @@ import { DEFAULT_GROUP_NAME, groupIdOf } from '../runtime/group-name.js';
 import { createConsoleLogger } from '../runtime/node-logger.js';
 import { PROCESS_LOOKUPS } from '../runtime/process-lookups.js';
 import { NodeRemovedError } from '../server/errors.js';
+import { healthOf } from '../server/monitoring/health.js';
 import { listenAtOwnAddresses } from '../server/own-listeners.js';
 import { RaftServer } from '../server/raft-server.js';
 import type { RaftServerOptions } from '../server/raft-server-options.js';
@@ -48,6 +49,11 @@ export interface RaftNode extends AsyncDisposable {
   readonly address: string;
   /** Whether it leads at this moment. */
   readonly isLeader: boolean;
+  /**
+   * Whether it should get requests, as `/readyz` says: it knows a leader, has caught up, makes
+   * progress, and its state is not known to differ. False from the call of `close` on.
+   */
+  readonly isReady: boolean;
   /** Why it has stopped serving, such as a full disk or its removal; undefined while it works. */
   readonly failure: Error | undefined;
   /** The underlying server, for metrics, certificates and settings. */
@@ -152,6 +158,9 @@ export async function startNode(
     address: clientAddressOf(self).replace(/:0$/, `:${server.clientAddress.port}`),
     get isLeader() {
       return !server.isClosed && server.findDivision(groupId)?.isLeader === true;
+    },
+    get isReady() {
+      return closing === undefined && healthOf(server).isReady;
     },
     get failure() {
       const division = server.findDivision(groupId);

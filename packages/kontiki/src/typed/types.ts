@@ -66,10 +66,24 @@ export interface TypedCallOptions extends CallOptions {
   readonly timeoutMs?: number;
 }
 
+/** The options of a query of a typed client. A command refuses `member` and `stale`. */
+export interface TypedQueryOptions extends TypedCallOptions {
+  /**
+   * The id of the member that runs the query, such as `node.id` of the caller's own process. If
+   * that member is down or does not serve, the group answers instead.
+   */
+  readonly member?: string;
+  /**
+   * Accepts the member's state as it is, without asking the leader. The result may lack
+   * acknowledged commands, for as long as the member is cut off. Default: false.
+   */
+  readonly stale?: boolean;
+}
+
 /** A command or query as a client calls it. */
 export type Call<Input, Result> = undefined extends Input
-  ? (input?: Input, options?: TypedCallOptions) => Promise<Result>
-  : (input: Input, options?: TypedCallOptions) => Promise<Result>;
+  ? (input?: Input, options?: TypedQueryOptions) => Promise<Result>
+  : (input: Input, options?: TypedQueryOptions) => Promise<Result>;
 
 /** What a caller passes: the input of the schema if there is one, or else that of the handler. */
 export type CallInput<Handler, Schema> = [Schema] extends [StandardSchema<infer Input>]

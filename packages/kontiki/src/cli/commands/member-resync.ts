@@ -1,6 +1,8 @@
 import type { Command } from 'commander';
+import type { RaftClient } from '../../client/raft-client.js';
 import { escaped } from '../../common/printable.js';
 import { comparedIndexOf, differenceOf } from '../../inspect/reported.js';
+import { IllegalArgumentException } from '../../protocol/exceptions.js';
 import type { RaftPeerId } from '../../protocol/ids.js';
 import { BEFORE_RESYNC } from '../../storage/snapshot/snapshot-swap.js';
 import { CliError, lineOf } from '../cli-error.js';
@@ -69,6 +71,16 @@ function requireReports(id: RaftPeerId, { running, survey }: GroupView): void {
   );
 }
 
+/** An outvoted member refuses the leadership until it is named as its own source. */
+async function allowToLead(id: RaftPeerId, client: RaftClient, session: GroupSession) {
+  try {
+    await client.snapshotManagement(id).replaceState(id, 0, session.signal);
+  } catch (error) {
+    // A raw state machine, or a release up to 0.4.0, refuses this and leads without it.
+    if (!(error instanceof IllegalArgumentException)) throw error;
+  }
+}
+
 async function resync(name: string, options: ResyncOptions, io: ConsoleIo): Promise<void> {
   const session = new GroupSession(options, io);
   const view = await session.settledView();
@@ -76,9 +88,10 @@ async function resync(name: string, options: ResyncOptions, io: ConsoleIo): Prom
   requireReports(id, view);
   const source = sourceFor(id, view, options.from);
   requireReports(source, view);
+  await using client = session.client(view);
+  if (differenceOf(view.survey, source) === 'outvoted') await allowToLead(source, client, session);
   // Only a leader sends snapshots.
   await transferTo(source, view, session);
-  await using client = session.client(view);
   try {
     const api = client.snapshotManagement(id);
     const { logIndex } = await api.replaceState(

@@ -21,26 +21,32 @@ export type ApplyEventsDependencies = Pick<
   | 'submit'
 >;
 
+export interface ApplyEventsHooks {
+  /** Whether the state machine is fetching a snapshot. */
+  isFetching(): boolean;
+  /** Called when the command at `index` was applied, before its reply is sent. */
+  applied(index: number): void;
+}
+
 /** Connects the state machine updater with the rest of its division. */
 export class ApplyEvents implements UpdaterHooks {
   readonly nowMs: () => number;
   readonly #deps: ApplyEventsDependencies;
   readonly #transactions: Transactions;
   readonly #completions: WriteCompletions;
-  readonly #isFetching: () => boolean;
+  readonly #hooks: ApplyEventsHooks;
 
-  /** `isFetching`: the state machine is fetching a snapshot. */
   constructor(
     deps: ApplyEventsDependencies,
     transactions: Transactions,
     completions: WriteCompletions,
-    isFetching: () => boolean,
+    hooks: ApplyEventsHooks,
   ) {
     this.nowMs = deps.nowMs;
     this.#deps = deps;
     this.#transactions = transactions;
     this.#completions = completions;
-    this.#isFetching = isFetching;
+    this.#hooks = hooks;
   }
 
   wake(): void {
@@ -65,6 +71,7 @@ export class ApplyEvents implements UpdaterHooks {
   }
 
   completed(entry: LogEntry, transaction: Transaction, result: ApplyResult): void {
+    this.#hooks.applied(entry.index);
     this.#completions.completed(entry, transaction, result);
   }
 
@@ -77,7 +84,7 @@ export class ApplyEvents implements UpdaterHooks {
     const failed = (error: unknown): void => fail(toError(error));
     storage.persistConfiguration(configuration).catch(failed);
     // The next snapshot may already be on disk and cover further configuration changes.
-    if (!engine.isConfigurationStale || this.#isFetching()) return;
+    if (!engine.isConfigurationStale || this.#hooks.isFetching()) return;
     engine.markConfigurationCurrent();
     storage.persistFetching(false).catch(failed);
   }

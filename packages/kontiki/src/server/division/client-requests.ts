@@ -9,7 +9,7 @@ import {
   StreamException,
 } from '../../protocol/exceptions.js';
 import type { RaftGroupId } from '../../protocol/ids.js';
-import { isDummy, type RaftClientRequest } from '../../protocol/requests.js';
+import { isDummy, type RaftClientReply, type RaftClientRequest } from '../../protocol/requests.js';
 import type { ReplySink } from '../../rpc/ratis/server/handler.js';
 import type { ReadRequests } from '../read/read-requests.js';
 import type { RetryCache } from '../retry-cache/retry-cache.js';
@@ -49,11 +49,14 @@ export class ClientRequests {
   readonly #reads: ReadRequests;
   readonly #watches: Watches;
   readonly #messageStreams: MessageStreams;
+  readonly #refusal: (request: RaftClientRequest) => RaftClientReply | undefined;
 
   constructor(
     deps: ClientRequestsDependencies,
     handlers: { writes: WriteRequests; reads: ReadRequests; watches: Watches },
+    refusal: (request: RaftClientRequest) => RaftClientReply | undefined,
   ) {
+    this.#refusal = refusal;
     this.#deps = deps;
     this.#writes = handlers.writes;
     this.#reads = handlers.reads;
@@ -102,7 +105,9 @@ export class ClientRequests {
       return;
     }
     try {
-      this.#dispatch(request, sink);
+      const refusal = this.#refusal(request);
+      if (refusal === undefined) this.#dispatch(request, sink);
+      else sink.onReply(refusal);
     } catch (error) {
       deps.fail(toError(error));
       sink.onFailure(toError(error));

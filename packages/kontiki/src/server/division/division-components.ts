@@ -1,4 +1,5 @@
 import { decodePeer, encodePeer } from '../../proto/wire/index.js';
+import type { RaftClientReply, RaftClientRequest } from '../../protocol/requests.js';
 import { INVALID_INDEX } from '../../protocol/term-index.js';
 import { Updater } from '../apply/updater.js';
 import { openIdentity } from '../identity/open-identity.js';
@@ -97,6 +98,8 @@ export class DivisionComponents {
     { snapshotIndex, appliedIndex, dataStore, storedReports }: OpenedDivision,
     pausedAt: () => PausePoint | undefined,
   ) {
+    const refusal = (request: RaftClientRequest): RaftClientReply | undefined =>
+      this.reports?.refusal === undefined ? undefined : notLeaderReply(parts, request);
     this.watches = watchesOf(parts);
     this.writes = new WriteRequests(parts, this.watches, {
       onAppended: (request, index) => this.reads.writeAppended(request, index),
@@ -106,21 +109,27 @@ export class DivisionComponents {
     this.transactions = new Transactions(pending);
     dataStore?.bind(this.transactions);
     const completions = new WriteCompletions(parts, pending, {
-      reply: (write, reply, nowMs) => this.readBase.reply(write, reply, nowMs),
+      reply: (write, reply, nowMs) =>
+        this.readBase.reply(write, refusal(write.request) ?? reply, nowMs),
     });
     const isFetching = (): boolean => this.installs.isFetching;
-    const events = new ApplyEvents(parts, this.transactions, completions, isFetching);
+    const events = new ApplyEvents(parts, this.transactions, completions, {
+      isFetching,
+      applied: (index) => this.reports?.applied(index),
+    });
     this.updater = new Updater(parts.log, parts.stateMachine, appliedIndex, events);
     this.readBase = new ReadBase(parts.config, this.updater);
     this.reads = new ReadRequests(parts, {
       base: this.readBase,
       appliedIndex: () => this.updater.appliedIndex,
+      readableIndex: () => this.readableIndex,
+      refusal,
       whenIndexed: (client, next) => this.writes.whenIndexed(client, next),
       isFetching,
       isReplacing: () => this.installs.isReplacing,
       pausedAt,
     });
-    this.requests = new ClientRequests(parts, this);
+    this.requests = new ClientRequests(parts, this, refusal);
     this.stalls = new StallWatch(parts);
     this.replacement = new StateReplacement(parts, this.updater);
     const { updater, replacement } = this;
@@ -150,6 +159,11 @@ export class DivisionComponents {
     parts.meter.observe(viewOf(parts, this));
   }
 
+  /** The last entry that a linearizable read may count on. */
+  get readableIndex(): number {
+    return this.reports?.comparedIndex ?? this.updater.appliedIndex;
+  }
+
   /** Forgets the writes from `index` on, whose entries are truncated. */
   truncated(index: number): void {
     this.writes.truncate(index);
@@ -161,7 +175,17 @@ export class DivisionComponents {
     this.writes.skip(index);
     this.transactions.skip(index);
     this.snapshots.installed(index);
+    this.reports?.installed(index);
   }
+}
+
+/** After this reply a client tries another member, or fails if it has asked for this very one. */
+function notLeaderReply(
+  { engine, replies, isRunning }: DivisionContext,
+  request: RaftClientRequest,
+): RaftClientReply {
+  const error = replies.notLeader(isRunning(), engine.leaderId, engine.configuration);
+  return replies.exception(request, error);
 }
 
 function watchesOf({ config, engine, replies, nowMs, meter }: DivisionContext): Watches {

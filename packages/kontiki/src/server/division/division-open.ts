@@ -73,6 +73,7 @@ export interface DivisionOpenOptions {
   /** Stops the division on behalf of the state machine. */
   fail(error: Error): void;
   readonly codeOfPeers: NonNullable<StateMachineServer['codeOfPeers']>;
+  readonly announceSilence: NonNullable<StateMachineServer['announceSilence']>;
   readonly meter: DivisionMeter;
   /** Undefined while data streams are disabled. */
   readonly fetchStream?: FetchStream | undefined;
@@ -169,10 +170,19 @@ export async function openDivision(options: DivisionOpenOptions): Promise<Opened
 }
 
 function serverOf(options: DivisionOpenOptions): StateMachineServer {
-  const { selfId: id, group, runtime, write, fail, codeOfPeers, config } = options;
+  const { selfId: id, group, runtime, write, fail, codeOfPeers, announceSilence, config } = options;
   const { retryCacheExpiryMs } = config;
   const timeouts = { retryCacheExpiryMs, electionTimeoutMs: config.engine.rpcTimeoutMinMs };
-  return { id, groupId: group.groupId, runtime, write, fail, codeOfPeers, ...timeouts };
+  return {
+    id,
+    groupId: group.groupId,
+    runtime,
+    write,
+    fail,
+    codeOfPeers,
+    announceSilence,
+    ...timeouts,
+  };
 }
 
 function retryCacheOf(

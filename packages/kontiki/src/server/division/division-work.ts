@@ -46,7 +46,7 @@ export class DivisionWork implements DriverHooks {
     }
     this.#supervise(nowMs);
     readBase.update(nowMs);
-    reads.waiters.update(updater.appliedIndex, nowMs);
+    reads.waiters.update(this.#components.readableIndex, nowMs);
     // The reads that were just served may have raised it.
     const { visibleIndex } = readBase;
     if (visibleIndex !== undefined) engine.setVisibleIndex(visibleIndex, nowMs);

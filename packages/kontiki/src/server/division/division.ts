@@ -77,6 +77,21 @@ export class Division {
     return this.#life.servingCore?.components.stalls.reason;
   }
 
+  /** Why this member serves no client, if its state differs from that of others. @internal */
+  get refusal(): string | undefined {
+    return this.#life.core?.components.reports?.refusal;
+  }
+
+  /** The applied index, as far as the outcomes are known to be the leader's. @internal */
+  get readableIndex(): number {
+    return this.#life.core?.components.readableIndex ?? -1;
+  }
+
+  /** Whether a pause of the process that has just ended was announced by a leader. @internal */
+  get excusesPause(): boolean {
+    return this.#life.core?.components.reports?.silence.excusesPause === true;
+  }
+
   get role(): RaftPeerRole {
     return this.#life.core?.parts.engine.role ?? RaftPeerRole.FOLLOWER;
   }
@@ -322,8 +337,14 @@ export class Division {
   /** @internal */
   readIndex(from: RaftPeerId, request: RaftClientRequest, done: Outcome<number>): void {
     const core = this.#life.core;
-    if (core === undefined || !core.parts.isRunning()) done(this.#notReady(), undefined);
-    else core.parts.submit(() => core.components.reads.serveReadIndex(from, request, done));
+    if (core === undefined || !core.parts.isRunning()) {
+      done(this.#notReady(), undefined);
+      return;
+    }
+    core.parts.submit(() => {
+      core.components.reports?.readsAt(from);
+      core.components.reads.serveReadIndex(from, request, done);
+    });
   }
 
   /** @internal */
@@ -378,10 +399,17 @@ export class Division {
     });
   }
 
-  /** Replaces the state with that of the leader, and resolves to its index. @internal */
+  /**
+   * Replaces the state with that of the leader, and resolves to its index. An outvoted member that
+   * is named as its own source keeps its state, and may lead while others copy it.
+   *
+   * @internal
+   */
   async replaceState(leaderId: RaftPeerId, timeoutMs: number): Promise<number> {
     const components = this.#life.servingCore?.components;
     if (components === undefined) throw this.#notReady();
+    if (leaderId === this.#options.selfId && components.reports?.chooseOwnState() === true)
+      return this.appliedIndex;
     if (components.reports !== undefined)
       return components.replacement.request(leaderId, timeoutMs);
     throw new IllegalArgumentException(`the state machine of ${this.memberId} has no digestApi`);

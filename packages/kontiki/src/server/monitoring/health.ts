@@ -56,6 +56,7 @@ function unreadyReason(division: Division, selfId: string): string | undefined {
   if (failure !== undefined) return `failed: ${failure.message}`;
   if (lifeCycleState !== 'RUNNING') return `is ${lifeCycleState}`;
   if (!division.group.peers.some(({ id }) => id === selfId)) return 'this server is not a member';
+  if (division.refusal !== undefined) return division.refusal;
   if (division.stall !== undefined) return `makes no progress: ${division.stall}`;
   if (isLeader) return isLeaderReady ? undefined : 'the leader is not ready yet';
   if (leaderId === undefined) return 'knows no leader';
@@ -65,6 +66,7 @@ function unreadyReason(division: Division, selfId: string): string | undefined {
   // No lag is allowed here: a rolling restart stops the next server once this one is ready.
   const missed = catchUpIndex - appliedIndex;
   if (missed > 0) return `lacks ${missed} entries that it missed before its start`;
+  if (division.readableIndex < catchUpIndex) return `is comparing its outcomes with ${leaderId}`;
   const leader = division.commitInfos.find(({ server }) => server.id === leaderId);
   const lag = (leader?.commitIndex ?? appliedIndex) - appliedIndex;
   return lag > LAG_MAX ? `is ${lag} entries behind ${leaderId}` : undefined;

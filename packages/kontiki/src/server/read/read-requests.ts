@@ -10,8 +10,9 @@ import {
 } from '../../protocol/exceptions.js';
 import type { RaftPeerId } from '../../protocol/ids.js';
 import { RaftPeerRole } from '../../protocol/peer.js';
-import { isDummy, type RaftClientRequest } from '../../protocol/requests.js';
+import { isDummy, type RaftClientReply, type RaftClientRequest } from '../../protocol/requests.js';
 import type { Outcome, ReplySink } from '../../rpc/ratis/server/handler.js';
+import { outcomesOf } from '../../statemachine/outcomes.js';
 import type { StateMachine } from '../../statemachine/types.js';
 import { checkLeader } from '../shared/check-leader.js';
 import type { CommitInfos } from '../shared/commit-infos.js';
@@ -25,6 +26,7 @@ import type { ReadIndicesDependencies } from './read-indices.js';
 import { ReadIndices } from './read-indices.js';
 import type { RemoteReadIndicesDependencies } from './remote-read-indices.js';
 import { RemoteReadIndices } from './remote-read-indices.js';
+import { SlowReads } from './slow-reads.js';
 import { WriteIndices } from './write-indices.js';
 
 const FETCHING = 'a snapshot is being installed';
@@ -33,6 +35,10 @@ const FETCHING = 'a snapshot is being installed';
 export interface ReadHooks {
   readonly base: ReadBase;
   appliedIndex(): number;
+  /** The last applied entry that a linearizable read may count on. */
+  readableIndex(): number;
+  /** The reply of a member that serves no client, because its state differs. */
+  refusal(request: RaftClientRequest): RaftClientReply | undefined;
   /**
    * Calls back when all earlier writes of the client have been assigned an index or have failed.
    */
@@ -85,12 +91,15 @@ export class ReadRequests {
   readonly #followerReads = new OpenReplies();
   /** Reads whose state machine query is pending. */
   readonly #queries = new OpenReplies();
+  /** Only for typed state machines, whose clients ask the same member again. */
+  readonly #slowReads: SlowReads | undefined;
 
   constructor(deps: ReadRequestsDependencies, hooks: ReadHooks) {
     this.#deps = deps;
     this.#hooks = hooks;
     this.indices = new ReadIndices(deps, () => hooks.base.index);
     this.remote = new RemoteReadIndices(deps, (request, done) => this.#leaderIndex(request, done));
+    this.#slowReads = outcomesOf(deps.stateMachine) && new SlowReads(deps.nowMs);
     this.#writeIndices = new WriteIndices(deps.config.writeIndexExpiryMs);
   }
 
@@ -108,7 +117,9 @@ export class ReadRequests {
     const { type } = request;
     const { config, engine } = this.#deps;
     const local = type.kind === 'read' && type.preferNonLinearizable;
-    if (config.readOption === 'DEFAULT' || local) {
+    const earlier = this.#slowReads?.find(request);
+    if (earlier !== undefined) this.#runQuery(request, sink, () => earlier);
+    else if (config.readOption === 'DEFAULT' || local) {
       if (checkLeader(this.#deps, request, true, sink)) this.#query(request, sink);
     } else if (engine.role === RaftPeerRole.LEADER) {
       this.#leaderIndex(request, (index, error) => this.#proceed(request, sink, index, error));
@@ -217,7 +228,7 @@ export class ReadRequests {
       // The client may know no other server than this one, which may have left the group.
       const reply = replies.exception(request, failure);
       sink.onReply({ ...reply, commitInfos: commitInfos.listOfAll });
-    } else if (index <= this.#hooks.appliedIndex()) {
+    } else if (index <= this.#hooks.readableIndex()) {
       this.#queryLinearizable(request, sink);
     } else {
       this.#waitApplied(request, sink, index);
@@ -302,9 +313,14 @@ export class ReadRequests {
     query: () => Promise<Uint8Array> | Uint8Array,
   ): void {
     const { replies } = this.#deps;
+    const refusal = this.#hooks.refusal(request);
+    if (refusal !== undefined) {
+      sink.onReply(refusal);
+      return;
+    }
     let result: Promise<Uint8Array> | Uint8Array;
     try {
-      result = query();
+      result = this.#slowReads?.run(request, query) ?? query();
     } catch (thrown) {
       this.#failQuery(request, sink, thrown);
       return;

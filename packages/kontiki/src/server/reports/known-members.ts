@@ -8,6 +8,7 @@ import {
   type MemberCode,
   type MemberReport,
   nextSerial,
+  type OutcomeDifference,
 } from '../../protocol/member-report.js';
 import type { VirtualFileSystem } from '../../runtime/index.js';
 import type { StateMachine } from '../../statemachine/types.js';
@@ -15,7 +16,7 @@ import { writeMemberReports } from '../../storage/meta/member-reports-file.js';
 import type { RaftStorage } from '../../storage/types.js';
 import { CodeTable } from './code-table.js';
 import type { RoundResult } from './digest-rounds.js';
-import { differencesOf, isLaterVerdict } from './verdict.js';
+import { differencesOf, findingsOf, isLaterVerdict, type OutcomeVotes } from './verdict.js';
 
 /** What `KnownMembers` uses of its division. */
 export interface KnownMembersDependencies {
@@ -59,6 +60,11 @@ export class KnownMembers {
     return { outvoted: among(this.verdict?.outvoted), disputed: among(this.verdict?.disputed) };
   }
 
+  /** Set if it was the outcome of a command that has shown this member to differ. */
+  outcomeOf(id: RaftPeerId): OutcomeDifference | undefined {
+    return this.verdict?.outcomes.find(({ memberId }) => memberId === id);
+  }
+
   /** For the diagnostics, which `status` and `doctor` read. */
   get notes(): Record<string, string> {
     const { outvoted, disputed } = this.differences;
@@ -67,6 +73,7 @@ export class KnownMembers {
       ...reported.map(({ memberId, label }) => [`runs.${memberId}`, label]),
       ...outvoted.map((id) => [`state.${id}`, 'outvoted']),
       ...disputed.map((id) => [`state.${id}`, 'disputed']),
+      ...this.#findings.outcomes.map(({ memberId, index }) => [`outcome.${memberId}`, `${index}`]),
     ]);
   }
 
@@ -82,17 +89,30 @@ export class KnownMembers {
     if (this.#codes.hash !== hash) this.#save();
   }
 
-  judge({ index, digests }: RoundResult): void {
+  judge({ index, digests: all }: RoundResult): void {
+    const digests = new Map(all);
+    for (const { memberId, index: differingIndex } of this.#findings.outcomes) {
+      // It must not help another member with its wrong code to outvote the leader.
+      const isAgainstLeader =
+        this.differences.outvoted.includes(memberId) &&
+        all.get(memberId) !== all.get(this.#deps.selfId);
+      // A digest from before the entry at which it differs must not clear it.
+      if (isAgainstLeader || index < differingIndex) digests.delete(memberId);
+    }
     if (digests.size < 2) return;
-    const voters = this.#deps.engine.configuration.cur.voters.map(({ id }) => id);
-    const serial = nextSerial(this.verdict?.serial ?? 0);
-    // After a recovery from an older log, the last verdict may have a higher index.
-    const latest = Math.max(index, this.verdict?.index ?? index);
-    this.#setVerdict({
-      index: latest,
-      serial,
-      ...differencesOf(digests, voters, this.differences),
-    });
+    const { outvoted, disputed } = differencesOf(digests, this.#voterIds, this.differences);
+    const outcomes = this.#findings.outcomes.filter(({ memberId }) =>
+      [...outvoted, ...disputed].includes(memberId),
+    );
+    this.#decide(index, { outvoted, disputed, outcomes });
+  }
+
+  judgeOutcomes(votes: OutcomeVotes): void {
+    const before = this.#findings;
+    const members = this.#memberIds;
+    const ofMembers = votes.votes.filter(({ memberId }) => members.includes(memberId));
+    const findings = findingsOf({ ...votes, votes: ofMembers }, this.#voterIds, before);
+    if (JSON.stringify(findings) !== JSON.stringify(before)) this.#decide(votes.index, findings);
   }
 
   close(): Promise<void> {
@@ -104,10 +124,28 @@ export class KnownMembers {
     return allPeers(this.#deps.engine.configuration).map(({ id }) => id);
   }
 
+  get #voterIds(): RaftPeerId[] {
+    return this.#deps.engine.configuration.cur.voters.map(({ id }) => id);
+  }
+
+  get #findings(): Omit<DigestVerdict, 'index' | 'serial'> {
+    const { outvoted, disputed } = this.differences;
+    const outcomes = (this.verdict?.outcomes ?? [])
+      .filter(({ memberId }) => outvoted.includes(memberId) || disputed.includes(memberId))
+      .map(({ memberId, index, hasLed }) => ({ memberId, index, hasLed }));
+    return { outvoted, disputed, outcomes };
+  }
+
+  #decide(index: number, findings: Omit<DigestVerdict, 'index' | 'serial'>): void {
+    const serial = nextSerial(this.verdict?.serial ?? 0);
+    // After a recovery from an older log, the last verdict may have a higher index.
+    this.#setVerdict({ index: Math.max(index, this.verdict?.index ?? index), serial, ...findings });
+  }
+
   #setVerdict(verdict: DigestVerdict): void {
-    const before = JSON.stringify(this.differences);
+    const before = JSON.stringify(this.#findings);
     this.verdict = verdict;
-    if (JSON.stringify(this.differences) === before) return;
+    if (JSON.stringify(this.#findings) === before) return;
     this.#save();
     if (!this.#logDifferences())
       this.#deps.logger.log('info', 'the states of the members agree again');
@@ -116,7 +154,11 @@ export class KnownMembers {
   /** Returns whether there are any. */
   #logDifferences(): boolean {
     const { outvoted, disputed } = this.differences;
-    const lines = outvoted.map((id) => `the state of ${id} differs from that of the majority`);
+    const lines = outvoted.map((id) => {
+      const index = this.outcomeOf(id)?.index;
+      const since = index === undefined ? '' : `: entry ${index} had another outcome there`;
+      return `the state of ${id} differs from that of the majority${since}`;
+    });
     if (disputed.length > 0)
       lines.push(`the states of ${disputed.join(', ')} differ, and none has a majority`);
     for (const line of lines)

@@ -4,29 +4,33 @@ import type { RaftEngine } from '../../core/types.js';
 import { decodeMemberReport, encodeMemberReport } from '../../proto/convert/member-report.js';
 import type { AppendEntriesReplyMessage } from '../../proto/wire/types.js';
 import type { RaftPeerId } from '../../protocol/ids.js';
-import type { MemberReport } from '../../protocol/member-report.js';
+import type { LeaderOutcomes, MemberReport } from '../../protocol/member-report.js';
+import { RaftPeerRole } from '../../protocol/peer.js';
+import { type Outcomes, outcomesOf } from '../../statemachine/outcomes.js';
 import type { StateMachine } from '../../statemachine/types.js';
 import type { StateReplacement } from '../snapshot/receive/state-replacement.js';
+import { AnnouncedSilence, type AnnouncedSilenceDependencies } from './announced-silence.js';
 import { DigestRounds, type DigestRoundsDependencies, type Heard } from './digest-rounds.js';
 import { KnownMembers, type KnownMembersDependencies } from './known-members.js';
+import { OutcomeRounds } from './outcome-rounds.js';
 import { type DigestUpdater, OwnDigest, type OwnDigestDependencies } from './own-digest.js';
+import { OwnOutcomes } from './own-outcomes.js';
+import { NO_REQUEST, OwnStanding, type OwnStandingDependencies } from './own-standing.js';
+import { isLaterVerdict } from './verdict.js';
 
 const ROUNDS_INTERVAL_MS = 200;
 const HAND_OVER_PAUSE_MS = 30_000;
-/** Nobody waits for the result of a request with this id. */
-const NO_REQUEST = 0;
 
 /** What `MemberReports` uses of its division. */
 export type MemberReportsDependencies = KnownMembersDependencies &
   OwnDigestDependencies &
-  DigestRoundsDependencies & {
-    readonly engine: Pick<RaftEngine, 'currentTerm' | 'handOver' | 'leaderCheck'>;
-    submit(input: () => void): boolean;
-  };
+  OwnStandingDependencies &
+  AnnouncedSilenceDependencies &
+  DigestRoundsDependencies & { readonly engine: Pick<RaftEngine, 'currentTerm' | 'leaderCheck'> };
 
 export interface MemberReportsHooks {
   readonly updater: DigestUpdater;
-  readonly replacement: Pick<StateReplacement, 'count' | 'wantedEntries'>;
+  readonly replacement: Pick<StateReplacement, 'count' | 'request' | 'wantedEntries'>;
   /** Sends the leader's current state to a follower. */
   sendState(peerId: RaftPeerId): void;
 }
@@ -34,7 +38,15 @@ export interface MemberReportsHooks {
 interface Leadership {
   readonly term: number;
   readonly rounds: DigestRounds;
+  readonly outcomes: OutcomeRounds | undefined;
   readonly heard: Map<RaftPeerId, Heard>;
+  readonly encoded: Map<RaftPeerId, Encoded>;
+}
+
+/** The leader's report to one follower in bytes, and what it was made of. */
+interface Encoded {
+  readonly report: MemberReport;
+  readonly bytes: Uint8Array;
 }
 
 /** A group whose state machine has nothing to report sends no reports. */
@@ -49,13 +61,18 @@ export function hasReports({ codeInfo, digestApi }: StateMachine): boolean {
  */
 export class MemberReports {
   readonly known: KnownMembers;
+  readonly silence: AnnouncedSilence;
   readonly #deps: MemberReportsDependencies;
   readonly #hooks: MemberReportsHooks;
   readonly #digest: OwnDigest;
   readonly #warnings: SparseWarnings;
   #leading: Leadership | undefined;
-  /** The leader's report in bytes, with and without the codes, until it changes. */
-  #encoded: { readonly report: MemberReport; short?: Uint8Array; full?: Uint8Array } | undefined;
+  /** Set if the state machine says what the outcomes of its commands are. */
+  readonly #own:
+    | { readonly source: Outcomes; readonly outcomes: OwnOutcomes; readonly standing: OwnStanding }
+    | undefined;
+  /** The entry after which this member took its latest digest. */
+  #roundIndex = -1;
   #roundsAtMs = 0;
   #handOverAtMs = Number.NEGATIVE_INFINITY;
   /** How often the state had been replaced when this member joined its latest round. */
@@ -72,43 +89,112 @@ export class MemberReports {
     this.known = new KnownMembers(deps, stored);
     this.#digest = new OwnDigest(deps, hooks.updater);
     this.#warnings = new SparseWarnings(deps.logger, deps.runtime.clock);
+    this.silence = new AnnouncedSilence(deps);
+    const source = outcomesOf(deps.stateMachine);
+    if (source === undefined) return;
+    const outcomes = new OwnOutcomes(hooks.updater.appliedIndex);
+    const parts = { known: this.known, outcomes, replacement: hooks.replacement };
+    const standing = new OwnStanding(deps, { ...parts, coversChanges: source.coversChanges });
+    this.#own = { source, outcomes, standing };
+  }
+
+  /** Why this member serves no client; undefined if it does. */
+  get refusal(): string | undefined {
+    return this.#own?.standing.refusal;
+  }
+
+  /** The last applied entry that a read may see: a follower must have compared its outcome. */
+  get comparedIndex(): number {
+    const { appliedIndex } = this.#hooks.updater;
+    const outcomes = this.#own?.outcomes;
+    if (outcomes?.isComparedIn(this.#deps.engine.currentTerm) !== true) return appliedIndex;
+    // A member that refuses reads does not let them wait first.
+    if (this.refusal !== undefined) return appliedIndex;
+    return Math.min(appliedIndex, outcomes.nextIndex - 1);
+  }
+
+  /** The state machine has applied the command at `index`. */
+  applied(index: number): void {
+    this.#own?.outcomes.log.record(index, this.#own.source.lastHash);
+  }
+
+  /** A leader's snapshot of the entry `index` has replaced the state. */
+  installed(index: number): void {
+    this.#own?.outcomes.settleBefore(index + 1);
+  }
+
+  /** A follower has asked this leader for a read index. */
+  readsAt(peerId: RaftPeerId): void {
+    if (this.#own === undefined || this.#deps.engine.role !== RaftPeerRole.LEADER) return;
+    this.#leadership.outcomes?.onRead(peerId, this.#deps.nowMs());
+  }
+
+  /** See `OwnStanding.choose`. */
+  chooseOwnState(): boolean {
+    return this.#own?.standing.choose() === true;
   }
 
   /** The leader's report. It is the same array for as long as it has not changed. */
   forFollower(peerId: RaftPeerId): Uint8Array {
     const { codes, verdict } = this.known;
-    const { heard, rounds } = this.#leadership;
-    const last = this.#encoded?.report;
+    const { heard, rounds, outcomes, encoded } = this.#leadership;
+    const leaderOutcomes: LeaderOutcomes | undefined = outcomes?.batchFor(
+      peerId,
+      this.#deps.nowMs(),
+    );
+    const hasCodes = (heard.get(peerId)?.report.codesHash ?? codes.hash) !== codes.hash;
+    const silenceSerial = this.silence.serial;
+    const last = encoded.get(peerId);
     const isSame =
-      last?.codesHash === codes.hash && last.verdict === verdict && last.round === rounds.open;
-    if (this.#encoded === undefined || !isSame) {
-      this.#encoded = { report: { codesHash: codes.hash, codes: [], verdict, round: rounds.open } };
-    }
-    const encoded = this.#encoded;
-    if ((heard.get(peerId)?.report.codesHash ?? codes.hash) === codes.hash) {
-      encoded.short ??= encodeMemberReport(encoded.report);
-      return encoded.short;
-    }
-    encoded.full ??= encodeMemberReport({ ...encoded.report, codes: codes.entries });
-    return encoded.full;
+      last?.report.codesHash === codes.hash &&
+      last.report.codes.length > 0 === hasCodes &&
+      last.report.verdict === verdict &&
+      last.report.round === rounds.open &&
+      last.report.leaderOutcomes === leaderOutcomes &&
+      last.report.silenceSerial === silenceSerial;
+    if (isSame) return last.bytes;
+    const report = {
+      codesHash: codes.hash,
+      codes: hasCodes ? codes.entries : [],
+      verdict,
+      round: rounds.open,
+      leaderOutcomes,
+      silenceSerial,
+    };
+    const bytes = encodeMemberReport(report);
+    encoded.set(peerId, { report, bytes });
+    return bytes;
   }
 
   /** Takes the report of this member's leader, and returns the one for the reply. */
   fromLeader(leaderId: RaftPeerId, bytes: Uint8Array): Uint8Array | undefined {
+    const wasNamed = this.#isNamed;
     const report = this.#take(leaderId, bytes);
     if (report === undefined) return undefined;
+    const own = this.#own;
+    // Its digest has agreed, so the differences before that no longer count.
+    if (wasNamed && !this.#isNamed) own?.outcomes.settleBefore(this.#roundIndex + 1);
+    own?.standing.heardLeader();
+    this.silence.fromLeader(report.silenceSerial ?? 0);
     const { count, wantedEntries } = this.#hooks.replacement;
-    if (report.round !== undefined && this.#digest.join(report.round))
+    if (report.round !== undefined && this.#digest.join(report.round)) {
       this.#comparedReplacements = count;
+      this.#roundIndex = report.round.index;
+    }
     const { codes, verdict } = this.known;
+    const isUncompared = own?.standing.isInherited === true && this.#roundIndex < 0;
     return encodeMemberReport({
       codesHash: codes.hash,
       codes: report.codesHash === codes.hash ? [] : codes.entries,
       verdict,
       digest: this.#digest.reply,
       canDigest: this.#digest.isReady,
-      urgesRound: count > this.#comparedReplacements,
+      urgesRound: wantedEntries === 0 && (count > this.#comparedReplacements || isUncompared),
       wantedEntries,
+      followerOutcomes: own?.outcomes.fromLeader(
+        this.#deps.engine.currentTerm,
+        report.leaderOutcomes,
+      ),
     });
   }
 
@@ -116,10 +202,16 @@ export class MemberReports {
     const retraction =
       appliedIndex === undefined ? this.known.codes.retraction(replyId) : undefined;
     if (retraction !== undefined) this.known.mergeCodes([retraction]);
+    this.silence.fromFollower(replyId, appliedIndex);
     const report = bytes && this.#take(replyId, bytes);
     if (report === undefined) return;
-    this.#leadership.heard.set(replyId, { report, atMs: this.#deps.nowMs() });
-    const { wantedEntries = 0 } = report;
+    const { heard, outcomes } = this.#leadership;
+    heard.set(replyId, { report, atMs: this.#deps.nowMs() });
+    const { wantedEntries = 0, followerOutcomes } = report;
+    const { verdict } = this.known;
+    const isCurrent = verdict === undefined || !isLaterVerdict(verdict, report.verdict);
+    outcomes?.fromFollower(replyId, followerOutcomes, appliedIndex ?? -1, isCurrent);
+    if (followerOutcomes?.differs || followerOutcomes?.answers.length) this.#judgeOutcomes();
     if (wantedEntries > 0 && this.#hooks.updater.appliedIndex + 1 >= wantedEntries)
       this.#hooks.sendState(replyId);
   }
@@ -131,6 +223,7 @@ export class MemberReports {
   allowsSnapshot(): boolean {
     const { engine, nowMs, selfId, submit } = this.#deps;
     if (!this.known.differences.outvoted.includes(selfId)) return true;
+    if (this.#own?.standing.isChosen === true) return false;
     if (nowMs() < this.#handOverAtMs) return false;
     this.#handOverAtMs = nowMs() + HAND_OVER_PAUSE_MS;
     submit(() => engine.handOver(NO_REQUEST, nowMs()));
@@ -140,11 +233,18 @@ export class MemberReports {
   /** Call it after the updater's step. */
   update(nowMs: number): void {
     if (this.#isClosed) return;
+    this.#updateOutcomes(nowMs);
+    this.silence.update(nowMs);
     if (nowMs >= this.#roundsAtMs && this.#deps.engine.leaderCheck(true) === 'ok') {
       this.#roundsAtMs = nowMs + ROUNDS_INTERVAL_MS;
-      const { heard, rounds } = this.#leadership;
+      const { heard, rounds, outcomes } = this.#leadership;
       const result = rounds.update(heard, nowMs);
-      if (result !== undefined) this.known.judge(result);
+      if (result !== undefined) {
+        this.known.judge(result);
+        outcomes?.onDigestVerdict();
+      }
+      this.#judgeOutcomes();
+      if (this.#own?.standing.isChosen === true && this.#isCopied) this.#own.standing.choose();
     }
     this.#digest.update();
   }
@@ -152,19 +252,56 @@ export class MemberReports {
   close(): Promise<void> {
     this.#isClosed = true;
     this.#digest.abort();
+    this.silence.close();
     return this.known.close();
   }
 
   get #leadership(): Leadership {
     const term = this.#deps.engine.currentTerm;
     if (this.#leading?.term !== term) {
+      const own = this.#own?.outcomes;
       this.#leading = {
         term,
         rounds: new DigestRounds(this.#deps, this.#digest),
+        outcomes: own && new OutcomeRounds(this.#deps.selfId, own.log, own.nextIndex),
         heard: new Map(),
+        encoded: new Map(),
       };
     }
     return this.#leading;
+  }
+
+  get #isNamed(): boolean {
+    const { verdict } = this.known;
+    const { selfId } = this.#deps;
+    return (
+      verdict?.outvoted.includes(selfId) === true || verdict?.disputed.includes(selfId) === true
+    );
+  }
+
+  /** Whether a follower is taking this leader's state, or is being compared after that. */
+  get #isCopied(): boolean {
+    const { heard, rounds } = this.#leadership;
+    const wants = ({ report }: Heard): boolean => (report.wantedEntries ?? 0) > 0;
+    return rounds.open?.isUrgent === true || [...heard.values()].some(wants);
+  }
+
+  #updateOutcomes(nowMs: number): void {
+    if (this.#own === undefined) return;
+    const { outcomes, standing } = this.#own;
+    outcomes.log.extendTo(this.#hooks.updater.appliedIndex + 1);
+    // A new leadership first notes how far this member had compared.
+    const isLeader = this.#deps.engine.role === RaftPeerRole.LEADER;
+    if (isLeader && this.#leadership.outcomes !== undefined) outcomes.lead();
+    else outcomes.compare();
+    standing.update(nowMs);
+  }
+
+  #judgeOutcomes(): void {
+    const { known } = this;
+    const { outcomes } = this.#leadership;
+    for (const votes of outcomes?.votes(known.differences.outvoted, this.#deps.nowMs()) ?? [])
+      known.judgeOutcomes(votes);
   }
 
   /** A peer must not be able to fail this division, so a malformed report is only logged. */

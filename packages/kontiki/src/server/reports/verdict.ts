@@ -35,6 +35,65 @@ export function differencesOf(
   return { outvoted: [...outvoted].sort(), disputed: [...disputed].sort() };
 }
 
+/** One member's hash of the outcome of an entry. */
+export interface OutcomeVote {
+  readonly memberId: RaftPeerId;
+  readonly hash: number;
+  readonly hasLed: boolean;
+}
+
+export interface OutcomeVotes {
+  readonly index: number;
+  readonly votes: readonly OutcomeVote[];
+  /** Whether the members that have not answered are no longer awaited. */
+  readonly isLate: boolean;
+}
+
+type Findings = Differences & Pick<DigestVerdict, 'outcomes'>;
+
+/**
+ * Compares the outcomes of one entry. A member that is outvoted already has no vote, so that two
+ * members with the same wrong code cannot outvote the one that has the acknowledged writes. An
+ * equal outcome says nothing about the rest of a state, so it ends only a dispute about this entry.
+ */
+export function findingsOf(
+  { index, votes: all, isLate }: OutcomeVotes,
+  voters: readonly RaftPeerId[],
+  before: Findings,
+): Findings {
+  const votes = all.filter(({ memberId }) => !before.outvoted.includes(memberId));
+  const counted = votes.filter(({ memberId }) => voters.includes(memberId));
+  const majority = counted.find(
+    ({ hash }) => counted.filter((other) => other.hash === hash).length > voters.length / 2,
+  );
+  const isDisputed =
+    (isLate || counted.length === voters.length) && new Set(votes.map(({ hash }) => hash)).size > 1;
+  if (majority === undefined && !isDisputed) return before;
+  const outvoted = new Set(before.outvoted);
+  const disputed = new Set(before.disputed);
+  const outcomes = new Map(before.outcomes.map((one) => [one.memberId, one]));
+  for (const { memberId, hash, hasLed } of votes) {
+    const known = outcomes.get(memberId);
+    if (hash !== majority?.hash) {
+      (majority === undefined ? disputed : outvoted).add(memberId);
+      if (majority !== undefined) disputed.delete(memberId);
+      outcomes.set(memberId, {
+        memberId,
+        index: Math.max(index, known?.index ?? index),
+        hasLed: hasLed || known?.hasLed === true,
+      });
+    } else if (known?.index === index) {
+      disputed.delete(memberId);
+      outcomes.delete(memberId);
+    }
+  }
+  return {
+    outvoted: [...outvoted].sort(),
+    disputed: [...disputed].sort(),
+    outcomes: [...outcomes.values()],
+  };
+}
+
 export function isLaterVerdict(one: DigestVerdict, other: DigestVerdict | undefined): boolean {
   if (other === undefined) return true;
   return one.index === other.index ? one.serial > other.serial : one.index > other.index;

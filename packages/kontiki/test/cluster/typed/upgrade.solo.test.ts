@@ -25,8 +25,8 @@ const v2 = defineStateMachine({
   previous: v1,
   migrate: ({ total }) => ({ cents: total * 100 }),
   initial: () => ({ cents: 0 }),
-  commands: { add: (state, n: number) => (state.cents += n) },
-  queries: { total: ({ cents }) => cents },
+  commands: { add: (state, n: number) => (state.cents += n), clear: (state) => (state.cents = 0) },
+  queries: { total: ({ cents }) => cents, cents: ({ cents }) => cents },
 });
 
 /** Starts one server again and again in the same folder. */
@@ -51,9 +51,11 @@ for (const hasSnapshots of [true, false]) {
       await using node = await start(v1);
       await using old = await connect(v1, node.address);
       await using early = await connect(v2, node.address);
-      await old.add(3);
-      await assert.rejects(early.add(1), StateVersionError);
-      await assert.rejects(early.total(), /version 2 is not available yet: n0 runs version 1/);
+      await old.add(2);
+      assert.equal(await early.add(1), 3);
+      assert.equal(await early.total(), 3);
+      await assert.rejects(early.clear(), /"clear" of version 2 is not available yet: n0 runs/);
+      await assert.rejects(early.cents(), /version 2 is not available yet: n0 runs version 1/);
     }
     {
       await using node = await start(v2);
@@ -150,9 +152,10 @@ test('a server whose migration throws where that of the leader did not stops', a
   await using current = await connect(v2, cluster.client());
   await old.add(1);
   // The leader commits alone, and migrates only once the listener has reported its version.
-  const add = () =>
-    current.add(1).catch((error) => assert.match(error.message, /n1 has not reported/));
-  assert.equal(await eventually('the migration', add), 101);
+  const cents = () =>
+    current.cents().catch((error) => assert.match(error.message, /n1 has not reported/));
+  assert.equal(await eventually('the migration', cents), 100);
+  await current.add(1);
   const failure = () => cluster.server('n1').getDivision(old.raft.groupId).failure;
   assert.match((await eventually('the server stops', failure)).message, /a bug/);
   ofLast = v2;

@@ -1,5 +1,7 @@
 import { defineStateMachine } from '#src/index.js';
 import { StoreClient, StoreStateMachine } from '#src/recipes/index.js';
+import { OUTCOMES } from '#src/statemachine/outcomes.js';
+import type { StateMachine } from '#src/statemachine/types.js';
 import { check } from '#src/testing/sim/invariants/violation.js';
 import { filesOf, SHORT_LOG, type Stage } from './stage.js';
 
@@ -17,6 +19,18 @@ const bankWith = (fee: () => number) =>
     queries: { cents: ({ cents }) => cents },
   });
 const bank = bankWith(() => 0);
+
+/** The server looks for the outcomes when it starts, and the machine sets them with each apply. */
+function withoutOutcomes(machine: StateMachine): StateMachine {
+  const outcomes = machine[OUTCOMES];
+  const apply = machine.applyTransaction.bind(machine);
+  machine[OUTCOMES] = undefined;
+  machine.applyTransaction = (context) => {
+    machine[OUTCOMES] = outcomes;
+    return apply(context);
+  };
+  return machine;
+}
 
 /** What each member says of the states, as `status` and `doctor` get it. */
 async function expectNamed(
@@ -136,11 +150,14 @@ export async function storeDigests(stage: Stage): Promise<void> {
   await expectNamed(stage, 'differences are named', [`${wrong.id} outvoted`]);
 }
 
-/** A member that needs a snapshot does not get it from a leader that is known to differ. */
+/**
+ * A member that needs a snapshot does not get it from a leader that is known to differ. Only a
+ * state machine that reports no outcomes, as a raw one, keeps the leadership for so long.
+ */
 export async function outvotedLeader(stage: Stage): Promise<void> {
   let wrongId: string | undefined;
   const leader = await stage.start(
-    (id, context) => bankWith(() => Number(id === wrongId)).create(context),
+    (id, context) => withoutOutcomes(bankWith(() => Number(id === wrongId)).create(context)),
     SHORT_LOG,
   );
   wrongId = leader.id;

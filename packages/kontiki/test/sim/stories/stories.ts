@@ -8,6 +8,7 @@ import { REAL_WORLD } from '#src/testing/sim/real-world.js';
 import { boundedLog, catchUp, shortAbsence, slowNewcomer } from './catch-up.js';
 import { crashes, flippedBit, foreignDatabase } from './crashes.js';
 import { digests, outvotedLeader, storeDigests } from './digests.js';
+import { differingOutcomes, ignoredOutcomes } from './outcomes.js';
 import { Stage } from './stage.js';
 import { hungLeader, idleFollowers, slowEverywhere } from './stalls.js';
 import { migrationUnderLoad, upgrades } from './upgrades.js';
@@ -28,6 +29,8 @@ const STORIES = {
   outvotedLeader,
   slowNewcomer,
   foreignDatabase,
+  differingOutcomes,
+  ignoredOutcomes,
 };
 
 export type StoryName = keyof typeof STORIES;

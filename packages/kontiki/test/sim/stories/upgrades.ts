@@ -11,12 +11,12 @@ const second = defineStateMachine({
   previous: wider,
   migrate: (state) => state,
   initial,
-  commands: { add, also: add },
+  commands: { add, also: add, last: add },
 });
 
 /** Each release can apply its own call, and those of the releases before it. */
 const RELEASES = [first, wider, second];
-const CALLS = [first.encode('add'), wider.encode('also'), second.encode('add')];
+const CALLS = [first.encode('add'), wider.encode('also'), second.encode('last')];
 
 function requireAllRun(stage: Stage): void {
   stage.invariants.add(() => {
@@ -27,7 +27,8 @@ function requireAllRun(stage: Stage): void {
 
 /**
  * Members are upgraded, rolled back and stopped in any order. A call succeeds exactly if the
- * release that each member last ran can apply it, and no member ever stops.
+ * release that each member last ran can apply it, and no member ever stops. A call that the first
+ * release has always succeeds, also from the newest client.
  */
 export async function upgrades(stage: Stage): Promise<void> {
   const runs: Record<string, number> = { n0: 0, n1: 0, n2: 0 };
@@ -36,11 +37,12 @@ export async function upgrades(stage: Stage): Promise<void> {
   const client = stage.client();
   let [used, count] = [0, 0];
   const call = async (release: number): Promise<void> => {
+    const isNewest = release === 0 && count > 0 && stage.random.chance(50);
     const outcome = await stage.settle(
       'a call',
       client
         .io()
-        .send(CALLS[release]!)
+        .send(isNewest ? second.encode('add') : CALLS[release]!)
         .catch((error) => error),
     );
     const behind = Object.keys(runs).filter((id) => runs[id]! < release);
@@ -61,7 +63,7 @@ export async function upgrades(stage: Stage): Promise<void> {
       'runnable log',
       describe,
     );
-    used = Math.max(used, release);
+    used = Math.max(used, isNewest && Object.values(runs).every((one) => one === 2) ? 2 : release);
   };
   await call(0);
   for (let step = 0; step < 8; step++) {

@@ -20,7 +20,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file ratis/common/server.proto.
  */
 export const file_ratis_common_server: GenFile = /*@__PURE__*/
-  fileDesc("ChlyYXRpcy9jb21tb24vc2VydmVyLnByb3RvEgxyYXRpcy5jb21tb24i5gEKF1JlcXVlc3RWb3RlUmVxdWVzdFByb3RvEjgKDXNlcnZlclJlcXVlc3QYASABKAsyIS5yYXRpcy5jb21tb24uUmFmdFJwY1JlcXVlc3RQcm90bxIVCg1jYW5kaWRhdGVUZXJtGAIgASgEEjgKEmNhbmRpZGF0ZUxhc3RFbnRyeRgDIAEoCzIcLnJhdGlzLmNvbW1vbi5UZXJtSW5kZXhQcm90bxIPCgdwcmVWb3RlGAQgASgIEhkKEGlzVHJhbnNmZXJUYXJnZXQY6AcgASgIEhQKC21lbWJlcnNVcFRvGOkHIAEoBCKkAQoVUmVxdWVzdFZvdGVSZXBseVByb3RvEjQKC3NlcnZlclJlcGx5GAEgASgLMh8ucmF0aXMuY29tbW9uLlJhZnRScGNSZXBseVByb3RvEgwKBHRlcm0YAiABKAQSFgoOc2hvdWxkU2h1dGRvd24YAyABKAgSLwoJbGFzdEVudHJ5GAQgASgLMhwucmF0aXMuY29tbW9uLlRlcm1JbmRleFByb3RvIrsCChlBcHBlbmRFbnRyaWVzUmVxdWVzdFByb3RvEjgKDXNlcnZlclJlcXVlc3QYASABKAsyIS5yYXRpcy5jb21tb24uUmFmdFJwY1JlcXVlc3RQcm90bxISCgpsZWFkZXJUZXJtGAIgASgEEjEKC3ByZXZpb3VzTG9nGAMgASgLMhwucmF0aXMuY29tbW9uLlRlcm1JbmRleFByb3RvEiwKB2VudHJpZXMYBCADKAsyGy5yYXRpcy5jb21tb24uTG9nRW50cnlQcm90bxIUCgxsZWFkZXJDb21taXQYBSABKAQSFAoMaW5pdGlhbGl6aW5nGAYgASgIEjIKC2NvbW1pdEluZm9zGA8gAygLMh0ucmF0aXMuY29tbW9uLkNvbW1pdEluZm9Qcm90bxIPCgZyZXBvcnQY6QcgASgMItcCChdBcHBlbmRFbnRyaWVzUmVwbHlQcm90bxI0CgtzZXJ2ZXJSZXBseRgBIAEoCzIfLnJhdGlzLmNvbW1vbi5SYWZ0UnBjUmVwbHlQcm90bxIMCgR0ZXJtGAIgASgEEhEKCW5leHRJbmRleBgDIAEoBBJCCgZyZXN1bHQYBCABKA4yMi5yYXRpcy5jb21tb24uQXBwZW5kRW50cmllc1JlcGx5UHJvdG8uQXBwZW5kUmVzdWx0EhYKDmZvbGxvd2VyQ29tbWl0GAUgASgEEhIKCm1hdGNoSW5kZXgYBiABKAQSEgoKaXNIZWFyYmVhdBgHIAEoCBIPCgZyZXBvcnQY6QcgASgMEhAKB2FwcGxpZWQY6gcgASgEIj4KDEFwcGVuZFJlc3VsdBILCgdTVUNDRVNTEAASDgoKTk9UX0xFQURFUhABEhEKDUlOQ09OU0lTVEVOQ1kQAiLXBQobSW5zdGFsbFNuYXBzaG90UmVxdWVzdFByb3RvEjgKDXNlcnZlclJlcXVlc3QYASABKAsyIS5yYXRpcy5jb21tb24uUmFmdFJwY1JlcXVlc3RQcm90bxISCgpsZWFkZXJUZXJtGAIgASgEElUKDXNuYXBzaG90Q2h1bmsYAyABKAsyPC5yYXRpcy5jb21tb24uSW5zdGFsbFNuYXBzaG90UmVxdWVzdFByb3RvLlNuYXBzaG90Q2h1bmtQcm90b0gAElMKDG5vdGlmaWNhdGlvbhgEIAEoCzI7LnJhdGlzLmNvbW1vbi5JbnN0YWxsU25hcHNob3RSZXF1ZXN0UHJvdG8uTm90aWZpY2F0aW9uUHJvdG9IABJHCiJsYXN0UmFmdENvbmZpZ3VyYXRpb25Mb2dFbnRyeVByb3RvGAUgASgLMhsucmF0aXMuY29tbW9uLkxvZ0VudHJ5UHJvdG8aggIKElNuYXBzaG90Q2h1bmtQcm90bxIRCglyZXF1ZXN0SWQYASABKAkSFAoMcmVxdWVzdEluZGV4GAIgASgNEj8KEXJhZnRDb25maWd1cmF0aW9uGAMgASgLMiQucmF0aXMuY29tbW9uLlJhZnRDb25maWd1cmF0aW9uUHJvdG8SLwoJdGVybUluZGV4GAQgASgLMhwucmF0aXMuY29tbW9uLlRlcm1JbmRleFByb3RvEjAKCmZpbGVDaHVua3MYBSADKAsyHC5yYXRpcy5jb21tb24uRmlsZUNodW5rUHJvdG8SEQoJdG90YWxTaXplGAYgASgEEgwKBGRvbmUYByABKAgaUgoRTm90aWZpY2F0aW9uUHJvdG8SPQoXZmlyc3RBdmFpbGFibGVUZXJtSW5kZXgYASABKAsyHC5yYXRpcy5jb21tb24uVGVybUluZGV4UHJvdG9CHAoaSW5zdGFsbFNuYXBzaG90UmVxdWVzdEJvZHkiiQEKDkZpbGVDaHVua1Byb3RvEhAKCGZpbGVuYW1lGAEgASgJEhEKCXRvdGFsU2l6ZRgCIAEoBBISCgpmaWxlRGlnZXN0GAMgASgMEhIKCmNodW5rSW5kZXgYBCABKA0SDgoGb2Zmc2V0GAUgASgEEgwKBGRhdGEYBiABKAwSDAoEZG9uZRgHIAEoCCL9AQoZSW5zdGFsbFNuYXBzaG90UmVwbHlQcm90bxI0CgtzZXJ2ZXJSZXBseRgBIAEoCzIfLnJhdGlzLmNvbW1vbi5SYWZ0UnBjUmVwbHlQcm90bxIMCgR0ZXJtGAIgASgEEjMKBnJlc3VsdBgDIAEoDjIjLnJhdGlzLmNvbW1vbi5JbnN0YWxsU25hcHNob3RSZXN1bHQSFgoMcmVxdWVzdEluZGV4GAQgASgNSAASFwoNc25hcHNob3RJbmRleBgFIAEoBEgAEhoKEWFjY2VwdHNSZXRyeUNhY2hlGOkHIAEoCEIaChhJbnN0YWxsU25hcHNob3RSZXBseUJvZHkijgEKFVJlYWRJbmRleFJlcXVlc3RQcm90bxI4Cg1zZXJ2ZXJSZXF1ZXN0GAEgASgLMiEucmF0aXMuY29tbW9uLlJhZnRScGNSZXF1ZXN0UHJvdG8SOwoNY2xpZW50UmVxdWVzdBgCIAEoCzIkLnJhdGlzLmNvbW1vbi5SYWZ0Q2xpZW50UmVxdWVzdFByb3RvIl4KE1JlYWRJbmRleFJlcGx5UHJvdG8SNAoLc2VydmVyUmVwbHkYASABKAsyHy5yYXRpcy5jb21tb24uUmFmdFJwY1JlcGx5UHJvdG8SEQoJcmVhZEluZGV4GAIgASgEIpIBCh9TdGFydExlYWRlckVsZWN0aW9uUmVxdWVzdFByb3RvEjgKDXNlcnZlclJlcXVlc3QYASABKAsyIS5yYXRpcy5jb21tb24uUmFmdFJwY1JlcXVlc3RQcm90bxI1Cg9sZWFkZXJMYXN0RW50cnkYAiABKAsyHC5yYXRpcy5jb21tb24uVGVybUluZGV4UHJvdG8iVQodU3RhcnRMZWFkZXJFbGVjdGlvblJlcGx5UHJvdG8SNAoLc2VydmVyUmVwbHkYASABKAsyHy5yYXRpcy5jb21tb24uUmFmdFJwY1JlcGx5UHJvdG8ihAIKEklkZW50aXR5Q2xhaW1Qcm90bxIKCgJpZBgBIAEoDBIOCgZiYWxsb3QYAiABKAQSEwoLZm91bmRlZFRlcm0YAyABKAQSEAoIZm91bmRlcnMYBCABKAwSEAoIaXNSb290ZWQYBSABKAgSFQoNaXNFc3RhYmxpc2hlZBgGIAEoCBIPCgdpc0VtcHR5GAcgASgIEhEKCWlzRHVyYWJsZRgIIAEoCBIPCgdhZGRyZXNzGAkgASgJEg8KB2lzUHJvYmUYCiABKAgSDwoHcmVmdXNhbBgLIAEoDRIrCgdsaW5lYWdlGAwgASgLMhoucmF0aXMuY29tbW9uLkxpbmVhZ2VQcm90byJVCgxMaW5lYWdlUHJvdG8SDQoFdGVybXMYASADKAQSFAoMZmlyc3RJbmRpY2VzGAIgAygEEg0KBW1hcmtzGAMgASgMEhEKCWNvbW1pdHRlZBgEIAEoBCKkAgoRTWVtYmVyUmVwb3J0UHJvdG8SEQoJY29kZXNIYXNoGAEgASgJEiwKBWNvZGVzGAIgAygLMh0ucmF0aXMuY29tbW9uLk1lbWJlckNvZGVQcm90bxIxCgd2ZXJkaWN0GAMgASgLMiAucmF0aXMuY29tbW9uLkRpZ2VzdFZlcmRpY3RQcm90bxItCgVyb3VuZBgEIAEoCzIeLnJhdGlzLmNvbW1vbi5EaWdlc3RSb3VuZFByb3RvEi4KBmRpZ2VzdBgFIAEoCzIeLnJhdGlzLmNvbW1vbi5EaWdlc3RSZXBseVByb3RvEhEKCWNhbkRpZ2VzdBgGIAEoCBISCgp1cmdlc1JvdW5kGAcgASgIEhUKDXdhbnRlZEVudHJpZXMYCCABKAQiVAoPTWVtYmVyQ29kZVByb3RvEhAKCG1lbWJlcklkGAEgASgJEg4KBnNlcmlhbBgCIAEoDRINCgVsYWJlbBgDIAEoCRIQCghmZWF0dXJlcxgEIAMoCSI/ChBEaWdlc3RSb3VuZFByb3RvEgoKAmlkGAEgASgNEg0KBWluZGV4GAIgASgEEhAKCGlzVXJnZW50GAMgASgIIkMKEERpZ2VzdFJlcGx5UHJvdG8SDwoHcm91bmRJZBgBIAEoDRIOCgZkaWdlc3QYAiABKAkSDgoGdG9va01zGAMgASgNIlcKEkRpZ2VzdFZlcmRpY3RQcm90bxINCgVpbmRleBgBIAEoBBIOCgZzZXJpYWwYAiABKA0SEAoIb3V0dm90ZWQYAyADKAkSEAoIZGlzcHV0ZWQYBCADKAkqtwEKFUluc3RhbGxTbmFwc2hvdFJlc3VsdBILCgdTVUNDRVNTEAASDgoKTk9UX0xFQURFUhABEg8KC0lOX1BST0dSRVNTEAISFQoRQUxSRUFEWV9JTlNUQUxMRUQQAxIRCg1DT05GX01JU01BVENIEAQSFgoSU05BUFNIT1RfSU5TVEFMTEVEEAUSGAoUU05BUFNIT1RfVU5BVkFJTEFCTEUQBhIUChBTTkFQU0hPVF9FWFBJUkVEEAdiBnByb3RvMw", [file_ratis_common_client, file_ratis_common_log, file_ratis_common_peers, file_ratis_common_rpc]);
+  fileDesc("ChlyYXRpcy9jb21tb24vc2VydmVyLnByb3RvEgxyYXRpcy5jb21tb24i5gEKF1JlcXVlc3RWb3RlUmVxdWVzdFByb3RvEjgKDXNlcnZlclJlcXVlc3QYASABKAsyIS5yYXRpcy5jb21tb24uUmFmdFJwY1JlcXVlc3RQcm90bxIVCg1jYW5kaWRhdGVUZXJtGAIgASgEEjgKEmNhbmRpZGF0ZUxhc3RFbnRyeRgDIAEoCzIcLnJhdGlzLmNvbW1vbi5UZXJtSW5kZXhQcm90bxIPCgdwcmVWb3RlGAQgASgIEhkKEGlzVHJhbnNmZXJUYXJnZXQY6AcgASgIEhQKC21lbWJlcnNVcFRvGOkHIAEoBCKkAQoVUmVxdWVzdFZvdGVSZXBseVByb3RvEjQKC3NlcnZlclJlcGx5GAEgASgLMh8ucmF0aXMuY29tbW9uLlJhZnRScGNSZXBseVByb3RvEgwKBHRlcm0YAiABKAQSFgoOc2hvdWxkU2h1dGRvd24YAyABKAgSLwoJbGFzdEVudHJ5GAQgASgLMhwucmF0aXMuY29tbW9uLlRlcm1JbmRleFByb3RvIrsCChlBcHBlbmRFbnRyaWVzUmVxdWVzdFByb3RvEjgKDXNlcnZlclJlcXVlc3QYASABKAsyIS5yYXRpcy5jb21tb24uUmFmdFJwY1JlcXVlc3RQcm90bxISCgpsZWFkZXJUZXJtGAIgASgEEjEKC3ByZXZpb3VzTG9nGAMgASgLMhwucmF0aXMuY29tbW9uLlRlcm1JbmRleFByb3RvEiwKB2VudHJpZXMYBCADKAsyGy5yYXRpcy5jb21tb24uTG9nRW50cnlQcm90bxIUCgxsZWFkZXJDb21taXQYBSABKAQSFAoMaW5pdGlhbGl6aW5nGAYgASgIEjIKC2NvbW1pdEluZm9zGA8gAygLMh0ucmF0aXMuY29tbW9uLkNvbW1pdEluZm9Qcm90bxIPCgZyZXBvcnQY6QcgASgMItcCChdBcHBlbmRFbnRyaWVzUmVwbHlQcm90bxI0CgtzZXJ2ZXJSZXBseRgBIAEoCzIfLnJhdGlzLmNvbW1vbi5SYWZ0UnBjUmVwbHlQcm90bxIMCgR0ZXJtGAIgASgEEhEKCW5leHRJbmRleBgDIAEoBBJCCgZyZXN1bHQYBCABKA4yMi5yYXRpcy5jb21tb24uQXBwZW5kRW50cmllc1JlcGx5UHJvdG8uQXBwZW5kUmVzdWx0EhYKDmZvbGxvd2VyQ29tbWl0GAUgASgEEhIKCm1hdGNoSW5kZXgYBiABKAQSEgoKaXNIZWFyYmVhdBgHIAEoCBIPCgZyZXBvcnQY6QcgASgMEhAKB2FwcGxpZWQY6gcgASgEIj4KDEFwcGVuZFJlc3VsdBILCgdTVUNDRVNTEAASDgoKTk9UX0xFQURFUhABEhEKDUlOQ09OU0lTVEVOQ1kQAiLXBQobSW5zdGFsbFNuYXBzaG90UmVxdWVzdFByb3RvEjgKDXNlcnZlclJlcXVlc3QYASABKAsyIS5yYXRpcy5jb21tb24uUmFmdFJwY1JlcXVlc3RQcm90bxISCgpsZWFkZXJUZXJtGAIgASgEElUKDXNuYXBzaG90Q2h1bmsYAyABKAsyPC5yYXRpcy5jb21tb24uSW5zdGFsbFNuYXBzaG90UmVxdWVzdFByb3RvLlNuYXBzaG90Q2h1bmtQcm90b0gAElMKDG5vdGlmaWNhdGlvbhgEIAEoCzI7LnJhdGlzLmNvbW1vbi5JbnN0YWxsU25hcHNob3RSZXF1ZXN0UHJvdG8uTm90aWZpY2F0aW9uUHJvdG9IABJHCiJsYXN0UmFmdENvbmZpZ3VyYXRpb25Mb2dFbnRyeVByb3RvGAUgASgLMhsucmF0aXMuY29tbW9uLkxvZ0VudHJ5UHJvdG8aggIKElNuYXBzaG90Q2h1bmtQcm90bxIRCglyZXF1ZXN0SWQYASABKAkSFAoMcmVxdWVzdEluZGV4GAIgASgNEj8KEXJhZnRDb25maWd1cmF0aW9uGAMgASgLMiQucmF0aXMuY29tbW9uLlJhZnRDb25maWd1cmF0aW9uUHJvdG8SLwoJdGVybUluZGV4GAQgASgLMhwucmF0aXMuY29tbW9uLlRlcm1JbmRleFByb3RvEjAKCmZpbGVDaHVua3MYBSADKAsyHC5yYXRpcy5jb21tb24uRmlsZUNodW5rUHJvdG8SEQoJdG90YWxTaXplGAYgASgEEgwKBGRvbmUYByABKAgaUgoRTm90aWZpY2F0aW9uUHJvdG8SPQoXZmlyc3RBdmFpbGFibGVUZXJtSW5kZXgYASABKAsyHC5yYXRpcy5jb21tb24uVGVybUluZGV4UHJvdG9CHAoaSW5zdGFsbFNuYXBzaG90UmVxdWVzdEJvZHkiiQEKDkZpbGVDaHVua1Byb3RvEhAKCGZpbGVuYW1lGAEgASgJEhEKCXRvdGFsU2l6ZRgCIAEoBBISCgpmaWxlRGlnZXN0GAMgASgMEhIKCmNodW5rSW5kZXgYBCABKA0SDgoGb2Zmc2V0GAUgASgEEgwKBGRhdGEYBiABKAwSDAoEZG9uZRgHIAEoCCL9AQoZSW5zdGFsbFNuYXBzaG90UmVwbHlQcm90bxI0CgtzZXJ2ZXJSZXBseRgBIAEoCzIfLnJhdGlzLmNvbW1vbi5SYWZ0UnBjUmVwbHlQcm90bxIMCgR0ZXJtGAIgASgEEjMKBnJlc3VsdBgDIAEoDjIjLnJhdGlzLmNvbW1vbi5JbnN0YWxsU25hcHNob3RSZXN1bHQSFgoMcmVxdWVzdEluZGV4GAQgASgNSAASFwoNc25hcHNob3RJbmRleBgFIAEoBEgAEhoKEWFjY2VwdHNSZXRyeUNhY2hlGOkHIAEoCEIaChhJbnN0YWxsU25hcHNob3RSZXBseUJvZHkijgEKFVJlYWRJbmRleFJlcXVlc3RQcm90bxI4Cg1zZXJ2ZXJSZXF1ZXN0GAEgASgLMiEucmF0aXMuY29tbW9uLlJhZnRScGNSZXF1ZXN0UHJvdG8SOwoNY2xpZW50UmVxdWVzdBgCIAEoCzIkLnJhdGlzLmNvbW1vbi5SYWZ0Q2xpZW50UmVxdWVzdFByb3RvIl4KE1JlYWRJbmRleFJlcGx5UHJvdG8SNAoLc2VydmVyUmVwbHkYASABKAsyHy5yYXRpcy5jb21tb24uUmFmdFJwY1JlcGx5UHJvdG8SEQoJcmVhZEluZGV4GAIgASgEIpIBCh9TdGFydExlYWRlckVsZWN0aW9uUmVxdWVzdFByb3RvEjgKDXNlcnZlclJlcXVlc3QYASABKAsyIS5yYXRpcy5jb21tb24uUmFmdFJwY1JlcXVlc3RQcm90bxI1Cg9sZWFkZXJMYXN0RW50cnkYAiABKAsyHC5yYXRpcy5jb21tb24uVGVybUluZGV4UHJvdG8iVQodU3RhcnRMZWFkZXJFbGVjdGlvblJlcGx5UHJvdG8SNAoLc2VydmVyUmVwbHkYASABKAsyHy5yYXRpcy5jb21tb24uUmFmdFJwY1JlcGx5UHJvdG8ihAIKEklkZW50aXR5Q2xhaW1Qcm90bxIKCgJpZBgBIAEoDBIOCgZiYWxsb3QYAiABKAQSEwoLZm91bmRlZFRlcm0YAyABKAQSEAoIZm91bmRlcnMYBCABKAwSEAoIaXNSb290ZWQYBSABKAgSFQoNaXNFc3RhYmxpc2hlZBgGIAEoCBIPCgdpc0VtcHR5GAcgASgIEhEKCWlzRHVyYWJsZRgIIAEoCBIPCgdhZGRyZXNzGAkgASgJEg8KB2lzUHJvYmUYCiABKAgSDwoHcmVmdXNhbBgLIAEoDRIrCgdsaW5lYWdlGAwgASgLMhoucmF0aXMuY29tbW9uLkxpbmVhZ2VQcm90byJVCgxMaW5lYWdlUHJvdG8SDQoFdGVybXMYASADKAQSFAoMZmlyc3RJbmRpY2VzGAIgAygEEg0KBW1hcmtzGAMgASgMEhEKCWNvbW1pdHRlZBgEIAEoBCK1AwoRTWVtYmVyUmVwb3J0UHJvdG8SEQoJY29kZXNIYXNoGAEgASgJEiwKBWNvZGVzGAIgAygLMh0ucmF0aXMuY29tbW9uLk1lbWJlckNvZGVQcm90bxIxCgd2ZXJkaWN0GAMgASgLMiAucmF0aXMuY29tbW9uLkRpZ2VzdFZlcmRpY3RQcm90bxItCgVyb3VuZBgEIAEoCzIeLnJhdGlzLmNvbW1vbi5EaWdlc3RSb3VuZFByb3RvEi4KBmRpZ2VzdBgFIAEoCzIeLnJhdGlzLmNvbW1vbi5EaWdlc3RSZXBseVByb3RvEhEKCWNhbkRpZ2VzdBgGIAEoCBISCgp1cmdlc1JvdW5kGAcgASgIEhUKDXdhbnRlZEVudHJpZXMYCCABKAQSOQoObGVhZGVyT3V0Y29tZXMYCSABKAsyIS5yYXRpcy5jb21tb24uTGVhZGVyT3V0Y29tZXNQcm90bxI9ChBmb2xsb3dlck91dGNvbWVzGAogASgLMiMucmF0aXMuY29tbW9uLkZvbGxvd2VyT3V0Y29tZXNQcm90bxIVCg1zaWxlbmNlU2VyaWFsGAsgASgNInoKE0xlYWRlck91dGNvbWVzUHJvdG8SEwoLb2xkZXN0SW5kZXgYASABKAQSFAoMcmVjaGVja0luZGV4GAIgASgEEhIKCmZpcnN0SW5kZXgYAyABKAQSDgoGaGFzaGVzGAQgASgMEhQKDGFza2VkSW5kaWNlcxgFIAMoBCJ4ChVGb2xsb3dlck91dGNvbWVzUHJvdG8SEQoJbmV4dEluZGV4GAEgASgEEg8KB2RpZmZlcnMYAiABKAgSDgoGaGFzTGVkGAMgASgIEisKB2Fuc3dlcnMYBCADKAsyGi5yYXRpcy5jb21tb24uT3V0Y29tZVByb3RvIisKDE91dGNvbWVQcm90bxINCgVpbmRleBgBIAEoBBIMCgRoYXNoGAIgASgHIkkKFk91dGNvbWVEaWZmZXJlbmNlUHJvdG8SEAoIbWVtYmVySWQYASABKAkSDQoFaW5kZXgYAiABKAQSDgoGaGFzTGVkGAMgASgIIlQKD01lbWJlckNvZGVQcm90bxIQCghtZW1iZXJJZBgBIAEoCRIOCgZzZXJpYWwYAiABKA0SDQoFbGFiZWwYAyABKAkSEAoIZmVhdHVyZXMYBCADKAkiPwoQRGlnZXN0Um91bmRQcm90bxIKCgJpZBgBIAEoDRINCgVpbmRleBgCIAEoBBIQCghpc1VyZ2VudBgDIAEoCCJDChBEaWdlc3RSZXBseVByb3RvEg8KB3JvdW5kSWQYASABKA0SDgoGZGlnZXN0GAIgASgJEg4KBnRvb2tNcxgDIAEoDSKPAQoSRGlnZXN0VmVyZGljdFByb3RvEg0KBWluZGV4GAEgASgEEg4KBnNlcmlhbBgCIAEoDRIQCghvdXR2b3RlZBgDIAMoCRIQCghkaXNwdXRlZBgEIAMoCRI2CghvdXRjb21lcxgFIAMoCzIkLnJhdGlzLmNvbW1vbi5PdXRjb21lRGlmZmVyZW5jZVByb3RvKrcBChVJbnN0YWxsU25hcHNob3RSZXN1bHQSCwoHU1VDQ0VTUxAAEg4KCk5PVF9MRUFERVIQARIPCgtJTl9QUk9HUkVTUxACEhUKEUFMUkVBRFlfSU5TVEFMTEVEEAMSEQoNQ09ORl9NSVNNQVRDSBAEEhYKElNOQVBTSE9UX0lOU1RBTExFRBAFEhgKFFNOQVBTSE9UX1VOQVZBSUxBQkxFEAYSFAoQU05BUFNIT1RfRVhQSVJFRBAHYgZwcm90bzM", [file_ratis_common_client, file_ratis_common_log, file_ratis_common_peers, file_ratis_common_rpc]);
 
 /**
  * A candidate asks for a vote.
@@ -758,6 +758,26 @@ export type MemberReportProto = Message<"ratis.common.MemberReportProto"> & {
    * @generated from field: uint64 wantedEntries = 8;
    */
   wantedEntries: bigint;
+
+  /**
+   * From a leader that compares the outcomes of commands, and from a follower that does.
+   *
+   * @generated from field: ratis.common.LeaderOutcomesProto leaderOutcomes = 9;
+   */
+  leaderOutcomes?: LeaderOutcomesProto | undefined;
+
+  /**
+   * @generated from field: ratis.common.FollowerOutcomesProto followerOutcomes = 10;
+   */
+  followerOutcomes?: FollowerOutcomesProto | undefined;
+
+  /**
+   * From the leader. It is odd while the event loops of the members may be blocked for long, and
+   * rises with each change within a term.
+   *
+   * @generated from field: uint32 silenceSerial = 11;
+   */
+  silenceSerial: number;
 };
 
 /**
@@ -766,6 +786,150 @@ export type MemberReportProto = Message<"ratis.common.MemberReportProto"> & {
  */
 export const MemberReportProtoSchema: GenMessage<MemberReportProto> = /*@__PURE__*/
   messageDesc(file_ratis_common_server, 13);
+
+/**
+ * Kontiki extension: the hashes of the outcomes that a follower has not compared yet.
+ *
+ * @generated from message ratis.common.LeaderOutcomesProto
+ */
+export type LeaderOutcomesProto = Message<"ratis.common.LeaderOutcomesProto"> & {
+  /**
+   * The leader has no hash before this entry.
+   *
+   * @generated from field: uint64 oldestIndex = 1;
+   */
+  oldestIndex: bigint;
+
+  /**
+   * The first entry that the leader had not compared when it was elected.
+   *
+   * @generated from field: uint64 recheckIndex = 2;
+   */
+  recheckIndex: bigint;
+
+  /**
+   * @generated from field: uint64 firstIndex = 3;
+   */
+  firstIndex: bigint;
+
+  /**
+   * A big-endian u32 for each entry from `firstIndex` on; 0 for an entry that is no command.
+   *
+   * @generated from field: bytes hashes = 4;
+   */
+  hashes: Uint8Array;
+
+  /**
+   * The entries at which some follower differs from the leader.
+   *
+   * @generated from field: repeated uint64 askedIndices = 5;
+   */
+  askedIndices: bigint[];
+};
+
+/**
+ * Describes the message ratis.common.LeaderOutcomesProto.
+ * Use `create(LeaderOutcomesProtoSchema)` to create a new message.
+ */
+export const LeaderOutcomesProtoSchema: GenMessage<LeaderOutcomesProto> = /*@__PURE__*/
+  messageDesc(file_ratis_common_server, 14);
+
+/**
+ * Kontiki extension: how far a follower has compared its outcomes with those of the leader.
+ *
+ * @generated from message ratis.common.FollowerOutcomesProto
+ */
+export type FollowerOutcomesProto = Message<"ratis.common.FollowerOutcomesProto"> & {
+  /**
+   * The first entry that is not known to agree.
+   *
+   * @generated from field: uint64 nextIndex = 1;
+   */
+  nextIndex: bigint;
+
+  /**
+   * The outcome of that entry differs.
+   *
+   * @generated from field: bool differs = 2;
+   */
+  differs: boolean;
+
+  /**
+   * The follower was the leader when it applied that entry, or has been since.
+   *
+   * @generated from field: bool hasLed = 3;
+   */
+  hasLed: boolean;
+
+  /**
+   * The follower's hashes of the entries that the leader has asked for.
+   *
+   * @generated from field: repeated ratis.common.OutcomeProto answers = 4;
+   */
+  answers: OutcomeProto[];
+};
+
+/**
+ * Describes the message ratis.common.FollowerOutcomesProto.
+ * Use `create(FollowerOutcomesProtoSchema)` to create a new message.
+ */
+export const FollowerOutcomesProtoSchema: GenMessage<FollowerOutcomesProto> = /*@__PURE__*/
+  messageDesc(file_ratis_common_server, 15);
+
+/**
+ * Kontiki extension: the hash of one command's outcome.
+ *
+ * @generated from message ratis.common.OutcomeProto
+ */
+export type OutcomeProto = Message<"ratis.common.OutcomeProto"> & {
+  /**
+   * @generated from field: uint64 index = 1;
+   */
+  index: bigint;
+
+  /**
+   * @generated from field: fixed32 hash = 2;
+   */
+  hash: number;
+};
+
+/**
+ * Describes the message ratis.common.OutcomeProto.
+ * Use `create(OutcomeProtoSchema)` to create a new message.
+ */
+export const OutcomeProtoSchema: GenMessage<OutcomeProto> = /*@__PURE__*/
+  messageDesc(file_ratis_common_server, 16);
+
+/**
+ * Kontiki extension: the entry at which a member's outcome was found to differ.
+ *
+ * @generated from message ratis.common.OutcomeDifferenceProto
+ */
+export type OutcomeDifferenceProto = Message<"ratis.common.OutcomeDifferenceProto"> & {
+  /**
+   * @generated from field: string memberId = 1;
+   */
+  memberId: string;
+
+  /**
+   * @generated from field: uint64 index = 2;
+   */
+  index: bigint;
+
+  /**
+   * The member may have replied to clients with outcomes that differ.
+   *
+   * @generated from field: bool hasLed = 3;
+   */
+  hasLed: boolean;
+};
+
+/**
+ * Describes the message ratis.common.OutcomeDifferenceProto.
+ * Use `create(OutcomeDifferenceProtoSchema)` to create a new message.
+ */
+export const OutcomeDifferenceProtoSchema: GenMessage<OutcomeDifferenceProto> = /*@__PURE__*/
+  messageDesc(file_ratis_common_server, 17);
 
 /**
  * Kontiki extension: what the code of one member can apply. The higher serial is the later one.
@@ -801,7 +965,7 @@ export type MemberCodeProto = Message<"ratis.common.MemberCodeProto"> & {
  * Use `create(MemberCodeProtoSchema)` to create a new message.
  */
 export const MemberCodeProtoSchema: GenMessage<MemberCodeProto> = /*@__PURE__*/
-  messageDesc(file_ratis_common_server, 14);
+  messageDesc(file_ratis_common_server, 18);
 
 /**
  * Kontiki extension: all members take a digest of their state after the entry `index`.
@@ -832,7 +996,7 @@ export type DigestRoundProto = Message<"ratis.common.DigestRoundProto"> & {
  * Use `create(DigestRoundProtoSchema)` to create a new message.
  */
 export const DigestRoundProtoSchema: GenMessage<DigestRoundProto> = /*@__PURE__*/
-  messageDesc(file_ratis_common_server, 15);
+  messageDesc(file_ratis_common_server, 19);
 
 /**
  * Kontiki extension: a member's part in a round. The digest is empty if it has none.
@@ -861,7 +1025,7 @@ export type DigestReplyProto = Message<"ratis.common.DigestReplyProto"> & {
  * Use `create(DigestReplyProtoSchema)` to create a new message.
  */
 export const DigestReplyProtoSchema: GenMessage<DigestReplyProto> = /*@__PURE__*/
-  messageDesc(file_ratis_common_server, 16);
+  messageDesc(file_ratis_common_server, 20);
 
 /**
  * Kontiki extension: the result of the latest comparison, ordered by index and then by serial.
@@ -892,6 +1056,13 @@ export type DigestVerdictProto = Message<"ratis.common.DigestVerdictProto"> & {
    * @generated from field: repeated string disputed = 4;
    */
   disputed: string[];
+
+  /**
+   * For the members of both lists that were found by an outcome, and not by a digest.
+   *
+   * @generated from field: repeated ratis.common.OutcomeDifferenceProto outcomes = 5;
+   */
+  outcomes: OutcomeDifferenceProto[];
 };
 
 /**
@@ -899,7 +1070,7 @@ export type DigestVerdictProto = Message<"ratis.common.DigestVerdictProto"> & {
  * Use `create(DigestVerdictProtoSchema)` to create a new message.
  */
 export const DigestVerdictProtoSchema: GenMessage<DigestVerdictProto> = /*@__PURE__*/
-  messageDesc(file_ratis_common_server, 17);
+  messageDesc(file_ratis_common_server, 21);
 
 /**
  * Result of a snapshot chunk or notification.

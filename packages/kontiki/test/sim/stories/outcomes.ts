@@ -1,0 +1,154 @@
+import { defineStateMachine, NotLeaderException } from '#src/index.js';
+import { healthOf } from '#src/server/monitoring/health.js';
+import { check } from '#src/testing/sim/invariants/violation.js';
+import type { SimMember } from '#src/testing/sim/sim-member.js';
+import { filesOf, SHORT_LOG, type Stage } from './stage.js';
+
+/** A follower learns of a difference with a heartbeat, and the leader with the next ones. */
+const FOUND_MS = 4000;
+
+const ledgerWith = (loses: (index: number) => boolean) =>
+  defineStateMachine({
+    initial: () => ({ count: 0, lost: 0 }),
+    commands: {
+      add(state, _: undefined, { index }) {
+        if (loses(index)) state.lost++;
+        else return ++state.count;
+      },
+    },
+    queries: { state: (state) => state },
+  });
+const ledger = ledgerWith(() => false);
+
+const stateOf = ({ division }: SimMember) =>
+  ledger.decode(division!.stateMachine.query(ledger.encode('state')) as Uint8Array) as {
+    count: number;
+    lost: number;
+  };
+/** The check of a real server's certificates would read the clock. */
+function isReady({ id, division }: SimMember): boolean {
+  if (division === undefined) return false;
+  const server = { id, groupIds: [division.groupId], findDivision: () => division };
+  return healthOf(server as never).groups[0]!.isReady;
+}
+
+const wasReplaced = (member: SimMember): boolean => filesOf(member, /before-resync/).length > 0;
+
+/** A group under load, whose members can be given code that loses each write. */
+async function startLedgers(stage: Stage) {
+  const faulty = new Map<string, { fromIndex: number; firstIndex?: number }>();
+  const loses = (id: string, index: number): boolean => {
+    const fault = faulty.get(id);
+    if (fault === undefined || index < fault.fromIndex) return false;
+    fault.firstIndex ??= index;
+    return true;
+  };
+  const create = (id, context) => ledgerWith((index) => loses(id, index)).create(context);
+  await stage.start(create, SHORT_LOG, stage.pick([undefined, undefined, [1, 0, 0]]));
+  const client = stage.client();
+  const written = { count: 0 };
+  const stop = stage.repeat(stage.pick([20, 300]), async () => {
+    await client.async().send(ledger.encode('add'));
+    written.count++;
+  });
+  await stage.sleep(6000);
+  const spoil = async ({ id }: SimMember): Promise<number> => {
+    const fault = { fromIndex: (await stage.whenLed()).division!.commitIndex + 3 };
+    faulty.set(id, fault);
+    await stage.until('progress', 'a write', 30_000, () => 'firstIndex' in fault);
+    return faulty.get(id)!.firstIndex!;
+  };
+  return { faulty, written, stop, spoil };
+}
+
+async function restart(stage: Stage, member: SimMember): Promise<void> {
+  member.losePower();
+  await stage.sleep(100);
+  member.start();
+}
+
+/** Reads at one follower between the writes of another client. It must show no lost write. */
+function readAt(stage: Stage, { id }: SimMember): () => Promise<void> {
+  const client = stage.client();
+  return stage.repeat(7, async () => {
+    const reply = await client
+      .io()
+      .sendReadOnly(ledger.encode('state'), { serverId: id })
+      .catch((error) => (error instanceof NotLeaderException ? undefined : Promise.reject(error)));
+    if (reply === undefined) return;
+    const { lost } = ledger.decode(reply.message) as { lost: number };
+    check(lost === 0, 'no read of a differing state', () => `${id} has served ${lost} lost writes`);
+  });
+}
+
+/**
+ * One member gets other outcomes. It is found at the first one, and neither serves nor leads until
+ * its code is corrected. It then takes the state of the others, unless it has acknowledged writes.
+ */
+export async function differingOutcomes(stage: Stage): Promise<void> {
+  const { faulty, written, stop, spoil } = await startLedgers(stage);
+  const leader = await stage.whenLed();
+  const wrong = stage.pick(stage.members);
+  const stopReads = wrong === leader ? undefined : readAt(stage, wrong);
+  const index = await spoil(wrong);
+  await stage.sleep(FOUND_MS);
+  const isWithdrawn = (): void => {
+    const describe = () => `${wrong.id} is ready or leads, and has lost entry ${index}`;
+    check(!isReady(wrong) && !wrong.division!.isLeader, 'a differing member withdraws', describe);
+  };
+  stage.invariants.add(isWithdrawn);
+  const { notes } = await stage.settle('notes', (await stage.whenLed()).division!.diagnostics());
+  const found = Object.entries(notes).filter(([key]) => /^(state|outcome)\./.test(key));
+  check(
+    `${found}` === `state.${wrong.id},outvoted,outcome.${wrong.id},${index}`,
+    'found at its entry',
+    () => `${wrong.id} has lost entry ${index}, and the leader says ${found}`,
+  );
+  const transfer = stage.client().admin().transferLeadership(wrong.id, 2000);
+  await stage.settle('a transfer', Promise.allSettled([transfer]));
+  await stage.sleep(25_000);
+  await stopReads?.();
+  stage.invariants.delete(isWithdrawn);
+  faulty.clear();
+  await restart(stage, wrong);
+  await stage.sleep(20_000);
+  check(
+    wasReplaced(wrong) === (wrong !== leader),
+    'safe replacement',
+    () => `${wrong.id} ${wasReplaced(wrong) ? 'has' : 'has not'} replaced its state`,
+  );
+  if (wrong === leader) {
+    const { id } = await stage.whenLed();
+    await stage.settle('the resync', wrong.division!.replaceState(id, 0));
+  }
+  await stage.until('safe replacement', 'all are ready', 30_000, () =>
+    stage.members.every(isReady),
+  );
+  await stop();
+  await stage.rest();
+  const counts = stage.members.map((member) => stateOf(member).count);
+  check(
+    counts.every((count) => count === written.count),
+    'safe replacement',
+    () => `${written.count} writes have left ${counts}`,
+  );
+}
+
+/** A rollout goes on although its first member is not ready. The last good state must survive. */
+export async function ignoredOutcomes(stage: Stage): Promise<void> {
+  const { written, stop, spoil } = await startLedgers(stage);
+  const leader = await stage.whenLed();
+  const [first, second] = stage.random.shuffle(stage.othersThan(leader));
+  await spoil(first!);
+  await stage.sleep(FOUND_MS);
+  await spoil(second!);
+  await stage.sleep(FOUND_MS + 3000);
+  stage.invariants.add(() => {
+    const ready = stage.members.filter(isReady).map(({ id }) => id);
+    check(`${ready}` === leader.id, 'a differing member withdraws', () => `[${ready}] are ready`);
+  });
+  await stage.sleep(30_000);
+  await stop();
+  const { count } = stateOf(leader);
+  check(count === written.count, 'safe replacement', () => `${written.count} writes left ${count}`);
+}
