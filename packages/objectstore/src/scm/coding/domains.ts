@@ -15,7 +15,7 @@ import {
   widthOf,
 } from '../../model/redundancy.js';
 import { counted } from '../../model/text.js';
-import { domainsAmong, takesNewData } from '../../rpc/api/drives.js';
+import { domainsAmong, isWorking, takesNewData } from '../../rpc/api/drives.js';
 import type { ContainerRow } from '../state/rows.js';
 import {
   type ClusterView,
@@ -64,6 +64,29 @@ export function capacityOf(
     capacity += Math.max(0, code.m - names.filter((one) => one === name).length);
   }
   return capacity;
+}
+
+/** The share of a drive that the rebuild of a missing drive leaves to uploads. */
+const UPLOAD_RESERVE = 0.1;
+
+/**
+ * Whether one more rebuilt shard of `bytes` leaves a node space for uploads (spec: O-53d). `held`
+ * is as for `capacityOf`. The datanode gives it the emptiest of the drives with the fewest shards
+ * of its set. A drive that has replaced another must get all its shards, however full the node is.
+ */
+export function leavesSpaceForUploads(
+  view: ClusterView,
+  node: NodeState,
+  held: readonly (string | undefined)[],
+  bytes: number,
+): boolean {
+  const nameOf = domainsAmong(node.disks);
+  const names = held.flatMap((id) => node.disks.filter((disk) => disk.id === id).map(nameOf));
+  const [best] = usableDisks(node, view.settings.minFreeBytes)
+    .map((disk) => ({ disk, count: names.filter((name) => name === nameOf(disk)).length }))
+    .sort((a, b) => a.count - b.count || b.disk.freeBytes - a.disk.freeBytes);
+  if (best === undefined || (best.count === 0 && node.disks.every(isWorking))) return true;
+  return best.disk.freeBytes >= bytes + UPLOAD_RESERVE * best.disk.capacityBytes;
 }
 
 /** Whether a drive with space has at least two shards of a set fewer than another drive has. */

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   assertDecisions,
@@ -14,6 +15,7 @@ import {
   SET,
   SILENT,
   STALE,
+  scene,
   shard,
   shards,
   UNREPORTED,
@@ -105,6 +107,32 @@ test('a shard is repaired in place, waited for, or given to a node that has none
     ['waits', [...shards(DEAD, DEAD), { ...BARE, copies: 10 }], CODED],
     ['waits', [...shards(DEAD), BARE, UNREPORTED], CODED],
   ]);
+});
+
+test('the rebuild of a missing drive leaves a tenth of each drive to uploads (O-53d)', () => {
+  const set = { k: 2, m: 2, firstId: 10 };
+  const enough = 1000 + 50 + minFreeBytes;
+  /** The first three drives have a shard each. `undefined` is a drive that has failed. */
+  const decide = (spaces: (number | undefined)[], layout = set) => {
+    const disks = spaces.map((freeBytes, n) => ({
+      ...{ id: `${n}`, path: `/${n}`, capacityBytes: 10_000, usedBytes: 0 },
+      ...(freeBytes === undefined ? { freeBytes: 0, failure: 'it is missing' } : { freeBytes }),
+    }));
+    const [first, ...more] = [0, 1, 2].map((n) => shard(n, { diskId: `${n}` }, set));
+    const holders = scene([{ ...first, more, node: { disks } }], {
+      layout,
+      cluster: { replicas: 1 },
+    });
+    return placeShards(holders, set).targets.length;
+  };
+  const tight = [enough - 1, enough - 1, enough - 1];
+  assert.equal(decide([enough - 1, enough, enough - 1, undefined]), 1);
+  assert.equal(decide([...tight, undefined]), 0);
+  assert.equal(decide(tight), 0, 'the drive is written off');
+  assert.equal(decide([...tight, undefined, enough - 1]), 0, 'a further drive is as full');
+  assert.equal(decide([...tight, undefined, enough]), 1);
+  assert.equal(decide([...tight, enough - 1]), 1, 'the new drive gets its last shard');
+  assert.equal(decide([...tight, undefined], { ...set, firstId: 20 }), 1, 'a conversion');
 });
 
 test('a shard is moved to a zone with fewer, once every node has a zone', () => {

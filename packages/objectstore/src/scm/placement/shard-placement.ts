@@ -1,7 +1,7 @@
 /** Decides where each shard of a shard set stays, is repaired, or goes (spec: O-53). Pure. */
-import { type ShardSet, shardIdsOf } from '../../model/pieces.js';
+import { type ShardSet, sameShardSet, shardIdsOf } from '../../model/pieces.js';
 import type { Code } from '../../model/redundancy.js';
-import { capacityOf, domainOf } from '../coding/domains.js';
+import { capacityOf, domainOf, leavesSpaceForUploads } from '../coding/domains.js';
 import { drawOf, groupBy, sampleOf } from '../nodes/census.js';
 import { wholeBytesOf, withId } from '../review/encodings.js';
 import { type Holders, narrow, type Target } from '../review/holders.js';
@@ -42,8 +42,14 @@ export class Spread {
   }
 
   fits(node: NodeState): boolean {
-    const held = this.#diskIds.filter((_, n) => this.#nodes[n] === node);
+    const held = this.#heldBy(node);
     return capacityOf(this.#view, this.#code, node, held) > 0;
+  }
+
+  /** Whether the rebuild of a shard of this size leaves the node space for uploads. */
+  sparesUploads(node: NodeState, bytes: number): boolean {
+    if (domainOf(this.#view, this.#code) === 'node') return true;
+    return leavesSpaceForUploads(this.#view, node, this.#heldBy(node), bytes);
   }
 
   /**
@@ -73,6 +79,10 @@ export class Spread {
           this.costOf(a) - this.costOf(b) ||
           drawOf(id, a) - drawOf(id, b),
       )[0];
+  }
+
+  #heldBy(node: NodeState): (string | undefined)[] {
+    return this.#diskIds.filter((_, n) => this.#nodes[n] === node);
   }
 
   #countOn(node: NodeState): number {
@@ -130,8 +140,11 @@ export function placeShards(
   if (homeless.length === 0) return { targets, isWaiting };
   chooseShards(view, spread, intact);
   const bytes = shardBytesOf(holders.all, set) + view.settings.minFreeBytes;
+  // A conversion frees space when it ends.
+  const isRebuild = sameShardSet(set, holders.row.layout);
+  const hasSpace = (node: NodeState): boolean => !isRebuild || spread.sparesUploads(node, bytes);
   for (const id of homeless) {
-    const node = spread.choose(id, bytes, (one) => !one.replicas.has(id));
+    const node = spread.choose(id, bytes, (one) => !one.replicas.has(id) && hasSpace(one));
     if (node === undefined) continue;
     spread.add(node);
     targets.push({ node, id });
