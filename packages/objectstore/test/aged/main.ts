@@ -16,10 +16,11 @@ import { getsBesideTasks } from './gets.js';
 import { putsOfKontiki, putsOfMinio } from './puts.js';
 import { ROWS } from './rows.js';
 import { objectsIn, type Shape, shapeOf, sum } from './shape.js';
+import { rebuildOfSwappedDrive } from './swap.js';
 import { type Figures, tableOf } from './table.js';
 
 const DEFAULT_NAMES = [...Object.keys(ROWS), 'puts'];
-const NAMES = [...DEFAULT_NAMES, 'gets', 'cluster'];
+const NAMES = [...DEFAULT_NAMES, 'gets', 'swap', 'cluster'];
 const OBJECTS_PER_CONTAINER = 50;
 const FACTOR = 10;
 /** Each of the ten prefixes of the smaller store needs a container. */
@@ -93,6 +94,13 @@ async function printGets(drives: Drive[]): Promise<Figures> {
   return together;
 }
 
+async function printSwap(drives: Drive[]): Promise<Figures> {
+  const figures = await rebuildOfSwappedDrive(drives, options.seconds);
+  print('\nOn the model of hard drives, whose sequential rate is 191 MiB/s.\n');
+  for (const [name, value] of Object.entries(figures)) print(`${name}: ${value?.toFixed(1)}`);
+  return figures;
+}
+
 function checkOptions(shape: Shape, names: readonly string[]): void {
   const statOf = (path: string) => statSync(path, { throwIfNoEntry: false });
   const unknown = names.find((name) => !NAMES.includes(name));
@@ -140,6 +148,7 @@ runCommand('aged', async () => {
     );
   }
   if (names.includes('gets')) await onDrives('gets', printGets);
+  if (names.includes('swap')) await onDrives('swap', printSwap);
   if (names.includes('puts')) await printPuts();
   for (const failure of failures) print(`\nFailed: ${failure}`);
   return failures.length === 0;

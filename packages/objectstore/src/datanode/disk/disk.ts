@@ -48,6 +48,8 @@ export class Disk {
   usedBytes = 0;
   /** What deleted blocks still take in its packs. */
   deadBytes = 0;
+  /** The bytes that rebuilds have read from it, with each seek counted as some more. */
+  rebuildWork = 0;
   isReadOnly = false;
   /** False for one that holds containers and that the node's options leave out. */
   isNamed = true;

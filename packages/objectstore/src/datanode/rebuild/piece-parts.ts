@@ -37,16 +37,16 @@ export async function* pieceParts(
     else {
       const inputs = await Promise.all(Array.from({ length: code.k }, (_, n) => readData(n)));
       data = encode(code, inputs, piece, buffers);
+      for (const bytes of inputs) loanOf(bytes)?.release();
     }
     yield { chunk: chunkOf(offset, data), data };
   }
 }
 
 /**
- * The replicas are deleted on the strength of this parity, so it must give the data back. The
- * inputs are released.
+ * The replicas are deleted on the strength of this parity, so it must give the data back.
  */
-function encode(
+export function encode(
   code: Code,
   inputs: readonly Uint8Array[],
   piece: number,
@@ -59,6 +59,6 @@ function encode(
   known.delete(0);
   computePieces(code, known.set(piece, parity), [0], first.length, [again]);
   assertRule(Buffer.compare(first, again) === 0, 'O-54a', 'a parity piece would not decode');
-  for (const bytes of [...inputs, again]) loanOf(bytes)?.release();
+  loanOf(again)?.release();
   return parity;
 }

@@ -135,6 +135,22 @@ export class Refill {
     return isWhole;
   }
 
+  /** Takes the space for a block that is about to be stored. */
+  reserve(sizeBytes: number): void {
+    const { id, disk } = this.#container;
+    if (sizeBytes === 0) return;
+    if (disk === undefined || disk.freeBytes === 0) {
+      throw new StoreError('ClusterFull', `the disk of container ${id} is full or has failed`);
+    }
+    disk.consume(sizeBytes);
+  }
+
+  /** `ShardStream` has stored blocks of this size, with their rows. */
+  noteCopied(bytes: number): void {
+    this.copiedBytes += bytes;
+    this.hasWritten = true;
+  }
+
   async setRow(block: Block): Promise<void> {
     await this.#container.setBlock(block);
     this.hasWritten = true;
@@ -202,13 +218,10 @@ export class Refill {
   async #store(localId: number, content: Content): Promise<Block> {
     const { environment, throttle } = this.#deps;
     const container = this.#container;
-    const { id, disk, packs } = container;
+    const { packs } = container;
     const { sizeBytes } = content;
     if (sizeBytes === 0) return content.rowOf({ chunks: [], record: undefined });
-    if (disk === undefined || disk.freeBytes === 0) {
-      throw new StoreError('ClusterFull', `the disk of container ${id} is full or has failed`);
-    }
-    disk.consume(sizeBytes);
+    this.reserve(sizeBytes);
     const chunks: Chunk[] = [];
     let copiedBytes = 0;
     let trailer: Uint8Array | undefined;

@@ -126,6 +126,14 @@ export class SourceLists {
     throw new StoreError('Unavailable', `too few sources answer: ${failures.join('; ')}`);
   }
 
+  /** The ids of the sources, if all are shards on this node of the set that is being built. */
+  get localShardIds(): number[] | undefined {
+    const { deps, firstId } = this.#options;
+    const isLocal = ({ node, set }: Source): boolean =>
+      node.id === deps.nodeId && set !== undefined && set.firstId === firstId;
+    return this.#sources.every(isLocal) ? this.#sources.map(({ id }) => id) : undefined;
+  }
+
   /** The blocks from a local id on, as far as a page of every source reaches. */
   async window(from: number, limit = PAGE_BLOCKS): Promise<Window> {
     const pages = await Promise.all(
