@@ -17,7 +17,7 @@ export interface Chores {
   readonly containers: ContainerSet;
   readonly inventory: Pick<Inventory, 'patrol'>;
   readonly scrubber: Pick<Scrubber, 'hurry' | 'patrol' | 'resume' | 'verify'>;
-  readonly cleanup: Pick<Cleanup, 'relieve'>;
+  readonly cleanup: Pick<Cleanup, 'relieve' | 'resweep'>;
   readonly balancer: Pick<DiskBalancer, 'run'>;
   /** A disk has become full, or is no longer. */
   onNews(): void;
@@ -68,6 +68,8 @@ export function startChores(environment: Environment, chores: Chores): void {
       }
     }
   });
+  const returnShards = () => orphans.returnShards((shard) => chores.cleanup.resweep(shard));
+  tasks.every(diskCheckMs, 'use returned folders again', returnShards, 0);
   const removeReplaced = () => orphans.removeReplaced((copy) => scrubber.verify(copy));
   tasks.every(diskCheckMs, 'remove replaced folders', removeReplaced, 0);
   tasks.every(diskCheckMs, 'free dead space', async () => chores.cleanup.relieve());

@@ -146,8 +146,19 @@ export class DiskBalancer {
   /** Those of the next `limit` containers of a set that may move. */
   *#candidates(set: ReadonlySet<Container>, limit: number): Generator<Container, void> {
     for (const container of this.#rotation.next(set, limit)) {
-      if (isMovable(container) && !this.#failures.has(container)) yield container;
+      const isDue = isMovable(container) && !this.#failures.has(container);
+      if (isDue && !this.#awaitsHome(container)) yield container;
     }
+  }
+
+  /** A move would make the row of a rebuilt shard forget the folder that it can return to. */
+  #awaitsHome({ id, row, disk }: Container): boolean {
+    if (row.mayReturn !== true || disk?.isEmptying === true) return false;
+    const { disks, orphans } = this.#containers;
+    const home = disks.all.find((one) => one.id === row.replacedDiskId);
+    return (
+      home !== undefined && (home.failure !== undefined || orphans.disksWith(id).includes(home))
+    );
   }
 
   /** The move to the first suitable disk that has no orphan with the container's id. */

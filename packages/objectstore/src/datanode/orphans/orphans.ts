@@ -14,13 +14,16 @@ import { dirname } from 'kontiki/internal';
 import { namesIn, unlessMissing } from '../../common/files.js';
 import { logEvent } from '../../common/log-events.js';
 import { loopSize } from '../../common/loop-size.js';
+import { Throttle } from '../../common/tasks.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import type { Disk } from '../disk/disk.js';
 import type { Disks } from '../disk/disks.js';
 import type { Environment } from '../environment.js';
 import type { Container } from '../storage/container.js';
 import { packsAmong } from '../storage/packs.js';
+import type { Shards } from '../storage/shards.js';
 import { adoptRecords, matchFolder } from './adoption.js';
+import { returnHome } from './homecoming.js';
 import { FileSearch } from './search.js';
 import {
   hasSetAside,
@@ -48,11 +51,14 @@ interface Folder {
   /** The number of its last pack. */
   readonly lastPack: number;
   replacement?: Replacement | undefined;
+  /** It must not take the place of its copy: it was tried, or is being removed. */
+  isSpent?: true;
 }
 
 /** What orphans are told apart from. */
 export interface Owners {
   readonly disks: Disks;
+  readonly shards: Pick<Shards, 'judgeMoves'>;
   readonly byDisk: { get(diskId: string): ReadonlySet<Container> };
   get(id: number): Container | undefined;
   values(): Iterable<Container>;
@@ -241,6 +247,45 @@ export class Orphans {
   }
 
   /**
+   * Has each shard use its original folder again, if that has returned intact. The rebuilt folder
+   * is then the replaced one. `onReturn` is told of each such shard.
+   */
+  async returnShards(onReturn: (shard: Container) => void): Promise<void> {
+    const environment = this.#environment;
+    const { fs, logger, runtime, settings, scheduler } = environment;
+    const due = [...this.#folders].filter(([path]) => this.#isHome(path));
+    if (due.length === 0) return;
+    const task = scheduler.task('balance');
+    const throttle = task.budget('repair', new Throttle(runtime, settings.syncBytesPerSecond));
+    await task.each(due, async ([path, folder]) => {
+      if (folder.replacement === undefined) return;
+      const { copy: shard, disk: home } = folder.replacement;
+      const isWanted = (): boolean => this.#isHome(path);
+      await shard.exclusive(async () => {
+        const { disk, directory } = shard;
+        if (disk === undefined || !isWanted()) return;
+        const onSwitch = (): void => {
+          this.#folders.delete(path);
+          onReturn(shard);
+        };
+        // Whatever goes wrong, the folder is read only once.
+        const order = { shard, home, throttle, isWanted, onSwitch };
+        const isDone = await returnHome(environment, order).finally(() => {
+          folder.isSpent = true;
+        });
+        if (!isDone) return;
+        environment.files.forgetDirectory(directory);
+        this.addFolder(directory, await namesIn(fs, directory), { copy: shard, disk });
+        logger.log(
+          'info',
+          `${path} is intact, and is used again`,
+          logEvent({ code: 'folder-adopted' }),
+        );
+      });
+    });
+  }
+
+  /**
    * Removes the folders whose copies `verify` finds intact. A copy may have become corrupt unread
    * since it was made, and its former folder is then a source for its rebuild.
    */
@@ -249,7 +294,7 @@ export class Orphans {
       copy.row.wasEmptied ? Promise.resolve(true) : verify(copy);
     for (const [path, folder] of [...this.#folders]) {
       const replacement = this.#dueReplacement(path);
-      if (replacement?.disk.isWritable !== true) continue;
+      if (replacement?.disk.isWritable !== true || this.#isHome(path)) continue;
       await replacement.copy.exclusive(async () => {
         const isIntact = await prove(replacement.copy).catch((error) => {
           // The folder is left to the operator, so that the error does not recur without end.
@@ -296,6 +341,7 @@ export class Orphans {
       if (!isInUse) await fs.removeTree(path);
       return;
     }
+    (this.#folders.get(path) as Folder).isSpent = true;
     const doomed = `${path}.removed`;
     const renamed = fs.removeTree(doomed).then(() => fs.rename(path, doomed));
     this.#renames = Promise.allSettled([this.#renames, renamed]);
@@ -320,6 +366,17 @@ export class Orphans {
       const next = 'Repeat the repair when `status` shows no corrupt replica';
       throw new StoreError('PreconditionFailed', `${what}. ${next}`);
     }
+  }
+
+  /** Whether this is the original folder of a shard, which should be used again if it is intact. */
+  #isHome(path: string): boolean {
+    const { copy, disk } = this.#dueReplacement(path) ?? {};
+    if (copy?.row.mayReturn !== true || copy.row.state !== 'closed') return false;
+    // The rebuilt folder may have orphans, which a removal would take with it.
+    if (copy.row.preservedPacks !== undefined) return false;
+    if (disk?.isWritable !== true || disk.isEmptying || this.#folders.get(path)?.isSpent)
+      return false;
+    return this.#owners.shards.judgeMoves(copy)(disk) !== 'crowds';
   }
 
   #dueReplacement(path: string): Replacement | undefined {

@@ -18,11 +18,13 @@ import { StoreError } from '../../model/errors.js';
 import { type ShardOf, sameShardSet } from '../../model/pieces.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
 import type { Container } from '../storage/container.js';
+import type { ReplacedFolder } from '../storage/container-state.js';
 import { removeBlockFiles } from '../storage/deletion.js';
 import { writeManifest } from '../storage/manifest.js';
 import type { Block } from '../storage/rows.js';
 import type { RebuildDependencies } from './block-sources.js';
 import { Refill } from './refill.js';
+import { ShardStream } from './shard-stream.js';
 import { SourceLists, type Supply, type Window } from './source-lists.js';
 import { compare, isListComplete, type RebuildOrder, type Terms, termsOf } from './terms.js';
 
@@ -69,12 +71,12 @@ export class Rebuild {
       const refusal = await this.#refusalOf(container, lists);
       if (refusal !== undefined) throw new StoreError('Unavailable', refusal);
       try {
-        const replacedDiskId = await this.#prepare(container, lists);
+        const replaced = await this.#prepare(container, lists);
         this.#refill = new Refill(this.#deps, container, this.#signal);
         const terms = termsOf(this.#order, container.row, lists);
         const work = { container, lists, terms, refill: this.#refill };
         await this.#fill(work);
-        await this.#finish(work, replacedDiskId);
+        await this.#finish(work, replaced);
       } catch (error) {
         containers.onWriteError(container, error);
         if (container.row.state === 'copying') container.delete();
@@ -111,23 +113,25 @@ export class Rebuild {
 
   /**
    * Leaves a container that has a folder, and that no log writes to. If its folder was missing and
-   * the sources have reached its last commit, the result is the disk of that folder.
+   * the sources have reached its last commit, the result describes that folder.
    */
-  async #prepare(container: Container, lists: SourceLists): Promise<string | undefined> {
+  async #prepare(container: Container, lists: SourceLists): Promise<ReplacedFolder | undefined> {
     const { containers, environment } = this.#deps;
     const order = this.#order;
     const { origin } = order;
     if (container.row.state === 'open') container.seal(undefined);
     await container.settled();
     const { state, diskId, pipelineId, preservedPacks, commitSequenceId } = container.row;
-    let replacedDiskId: string | undefined;
+    let replaced: ReplacedFolder | undefined;
     if (state === 'deleted' || container.disk === undefined) {
       if (containers.chooseDisk() === undefined)
         throw new StoreError('Unavailable', 'no disk works');
       const isForced = order.kind === 'syncContainer' && order.isForced === true;
       const isCovered = preservedPacks === undefined && commitSequenceId <= lists.commitSequenceId;
       const isKnown = state !== 'deleted' && container.row.unindexedFrom === undefined;
-      if (isKnown && isCovered && !isForced) replacedDiskId = diskId;
+      // After a failed fsync, that folder may show bytes that its drive does not have.
+      const mayReturn = this.#shard !== undefined && container.row.isUnsynced !== true;
+      if (isKnown && isCovered && !isForced) replaced = { diskId, mayReturn };
       container.beginCopy();
       await containers.clear(container);
       containers.create(container.id, 'copying', pipelineId, { origin, shard: this.#shard });
@@ -140,7 +144,7 @@ export class Rebuild {
     // If the folder could not be made before, as on a full disk, this tries again.
     await makeDirectory(environment.fs, container.directory);
     container.ready = Promise.resolve();
-    return replacedDiskId;
+    return replaced;
   }
 
   async #fill(work: Work): Promise<void> {
@@ -149,7 +153,9 @@ export class Rebuild {
     // No deletion that the sources have applied names a block that an empty container will get.
     if (container.row.blockCount === 0) container.resumeDeletionsAfter(latest);
     const count = PARALLEL_BLOCKS[this.#shard ? 'shard' : 'replica'];
+    const stream = this.#streamOf(work);
     for (let from = 0; Number.isFinite(from); ) {
+      if (stream !== undefined) from = await stream(from);
       const window = await lists.window(from);
       if (terms.verifies) await this.#reviewUnlisted(work, from, window);
       await inParallel([...window.supplies.values()], count, (one) => this.#fillBlock(work, one));
@@ -157,6 +163,30 @@ export class Rebuild {
       from = window.to + 1;
     }
     if (!terms.canReplay) container.resumeDeletionsAfter(latest);
+  }
+
+  /** The fast way to store blocks, which needs an empty folder, and closed shards on this node. */
+  #streamOf({ container, lists, refill }: Work): ((from: number) => Promise<number>) | undefined {
+    const shard = this.#shard;
+    const { state, blockCount, preservedPacks } = container.row;
+    const isEmpty = state === 'copying' && blockCount === 0 && preservedPacks === undefined;
+    const found = lists.localShardIds?.map((id) => this.#deps.containers.get(id));
+    const isSource = (one: Container | undefined): one is Container =>
+      one?.isReplica === true &&
+      one.row.state === 'closed' &&
+      sameShardSet(one.row.shard, shard) &&
+      !one.isForeignTo(this.#order.origin);
+    if (shard === undefined || !isEmpty || !found?.every(isSource)) return undefined;
+    const order = { container, shard, sources: found, refill, signal: this.#signal };
+    const stream = new ShardStream(this.#deps, order);
+    return async (from) => {
+      const next = await stream.run(from);
+      // A source that is being built too may have gone back in its deletions, and gained a block.
+      const sequences = [container, ...found].map(({ row }) => row.deletionSequence);
+      if (next > from)
+        container.resumeDeletionsAfter(Math.min(lists.deletionSequence, ...sequences));
+      return next;
+    };
   }
 
   async #fillBlock(work: Work, supply: Supply): Promise<void> {
@@ -241,7 +271,7 @@ export class Rebuild {
     return container.integrity !== 'unsynced' && (await refill.isIntact(block));
   }
 
-  async #finish({ container, lists, terms, refill }: Work, replacedDiskId: string | undefined) {
+  async #finish({ container, lists, terms, refill }: Work, replaced: ReplacedFolder | undefined) {
     const order = this.#order;
     const { commitSequenceId } = terms;
     const isLost = this.#lost.length > 0;
@@ -264,7 +294,7 @@ export class Rebuild {
       integrity: isLost ? 'corrupt' : terms.verifies ? 'intact' : undefined,
       stamp,
       // The missing folder may have the bytes that would make a lost or skipped block readable.
-      replacedDiskId: isLost || lists.hasFragments ? undefined : replacedDiskId,
+      replaced: isLost || lists.hasFragments ? undefined : replaced,
     });
   }
 }

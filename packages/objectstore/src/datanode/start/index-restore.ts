@@ -114,7 +114,12 @@ export async function indexManifest(
     for (const [localId, block] of blocks) tx.put(BLOCKS, keyOf(id, localId), block);
   });
   // These describe the node as it was when the manifest was written.
-  const outdated = { pipelineId: undefined, replacedDiskId: undefined, stamp: undefined };
+  const outdated = {
+    pipelineId: undefined,
+    replacedDiskId: undefined,
+    mayReturn: undefined,
+    stamp: undefined,
+  };
   const adopted = { ...row, ...outdated, origin: originOf(row), diskId };
   return await reconcile(restore, id, adopted, directory);
 }

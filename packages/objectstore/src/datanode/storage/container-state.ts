@@ -44,8 +44,14 @@ export interface RebuildResult {
   readonly integrity: 'intact' | 'corrupt' | undefined;
   /** See `ReplicaReport.stamp`. */
   readonly stamp: number | undefined;
-  /** The missing disk whose folder had nothing that the container lacks now. */
-  readonly replacedDiskId: string | undefined;
+  /** The missing folder, if it had nothing that the container lacks now. */
+  readonly replaced: ReplacedFolder | undefined;
+}
+
+export interface ReplacedFolder {
+  readonly diskId: string;
+  /** See `ContainerRow.mayReturn`. */
+  readonly mayReturn: boolean;
 }
 
 /** The states that may follow each state. A replica that has stopped being open never is again. */
@@ -197,13 +203,17 @@ export abstract class ContainerState {
     this.update({ state: 'copying', unindexedFrom: undefined, wasEmptied: undefined });
   }
 
-  finishRebuild({ commitSequenceId, integrity, stamp, replacedDiskId }: RebuildResult): void {
+  finishRebuild({ commitSequenceId, integrity, stamp, replaced }: RebuildResult): void {
     const verdict = integrity && {
       isCorrupt: integrity === 'corrupt' || undefined,
       isUnsynced: undefined,
       scrubbedAtMs: this.environment.runtime.clock.wallTimeMs(),
     };
-    this.update({ commitSequenceId, stamp, ...verdict, ...(replacedDiskId && { replacedDiskId }) });
+    const former = replaced && {
+      replacedDiskId: replaced.diskId,
+      mayReturn: replaced.mayReturn || undefined,
+    };
+    this.update({ commitSequenceId, stamp, ...verdict, ...former });
     this.close();
   }
 
@@ -289,7 +299,12 @@ export abstract class ContainerState {
   /** Uses a folder that its rows may describe wrongly, so nothing in it is trusted. */
   placeUnverified(disk: Disk, lastPack: number): void {
     if (disk.id !== this.#row.diskId) {
-      this.update({ diskId: disk.id, replacedDiskId: undefined, stamp: undefined });
+      this.update({
+        diskId: disk.id,
+        replacedDiskId: undefined,
+        mayReturn: undefined,
+        stamp: undefined,
+      });
     }
     // The folder that has its unindexed pieces is given up, and is an orphan if it returns.
     if (this.#row.unindexedFrom !== undefined) this.close();
@@ -300,11 +315,11 @@ export abstract class ContainerState {
 
   /** The three steps of a move between disks; see `container-move.ts`. */
   beginMove(target: Disk): void {
-    this.update({ replacedDiskId: target.id });
+    this.update({ replacedDiskId: target.id, mayReturn: undefined });
   }
 
   commitMove(target: Disk): void {
-    this.update({ diskId: target.id, replacedDiskId: this.#row.diskId });
+    this.update({ diskId: target.id, replacedDiskId: this.#row.diskId, mayReturn: undefined });
     this.place(target);
     this.markVerified();
   }

@@ -113,6 +113,8 @@ export interface ContainerRow {
   readonly preservedPacks?: number | undefined;
   /** A disk with a second folder of it, which a copy has replaced or a move has left. */
   readonly replacedDiskId?: string | undefined;
+  /** That second folder is the durable original of this shard, which was rebuilt in its absence. */
+  readonly mayReturn?: true | undefined;
   /** Its disk or directory is missing, and nothing waits for its return. */
   readonly isWrittenOff?: boolean | undefined;
   /** While it is open: the blocks that take no more writes (spec: O-63). */

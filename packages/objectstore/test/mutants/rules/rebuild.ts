@@ -57,11 +57,65 @@ export const REBUILD_ROWS: readonly Row[] = [
     'mayBeOrphan(container, name)',
     'false',
   ],
+  [
+    'rebuild: a batch is not verified',
+    'datanode/rebuild/stripe-decoding.ts',
+    'matchesWriter(chunks, at, own)',
+    'true',
+  ],
+  [
+    'rebuild: an unreadable end is cut off',
+    'datanode/rebuild/rebuild.ts',
+    'await refill.isDamagedFrom(own, supply.block.length)',
+    'true',
+  ],
+  [
+    'rebuild: a returned folder is not read',
+    'datanode/orphans/homecoming.ts',
+    'await hasChunks(environment, { directory }, after)',
+    'true',
+  ],
 ];
 
 const TESTS = 'datanode/rebuild/rebuild.io.test.ts';
+const STREAM_TESTS = 'datanode/rebuild/shard-stream.slow.test.ts';
+const RETURN_TESTS = 'datanode/orphans/homecoming.slow.test.ts';
 
 export const REBUILD_EXCEPTIONS: readonly Exception[] = [
+  {
+    mutant: 'rule rebuild: a batch is not verified',
+    reason: 'It needs rot in a source that nothing has read, on one node that then loses a drive.',
+    test: [STREAM_TESTS, 'a flipped bit in a source gives no wrong data'],
+  },
+  {
+    mutant: 'sync datanode/rebuild/shard-stream.ts #write:',
+    reason: 'Only a mirror has pieces in files of their own, since the blocks of a run are small.',
+    test: [STREAM_TESTS, 'is rebuilt in batches, and is durable'],
+  },
+  {
+    mutant: 'sync datanode/rebuild/shard-stream.ts #limitUnflushed:',
+    reason: 'It bounds the time of one fsync. The flush at the end of a rebuild covers all files.',
+  },
+  {
+    mutant: 'rule rebuild: an unreadable end',
+    reason: 'It needs a read error in a replica that has more of a block than a forced source.',
+    test: [TESTS, 'does not replace a longer one'],
+  },
+  {
+    mutant: 'rule rebuild: a returned folder is not read',
+    reason: 'It needs rot in the middle of a large piece, on a drive that is away.',
+    test: [RETURN_TESTS, 'a returned shard with a flipped bit'],
+  },
+  ...[
+    'sync datanode/orphans/homecoming.ts returnHome:',
+    'sync datanode/orphans/homecoming.ts verifiedChanges: file',
+    'sync datanode/orphans/homecoming.ts verifiedChanges: fs',
+    'guard datanode/orphans/orphans.ts removeReplaced: this.#isHome',
+  ].map((mutant) => ({
+    mutant,
+    reason: 'It needs a drive that returns with several shards, and a power failure just then.',
+    test: [RETURN_TESTS, 'returned shards are durably in use'] as const,
+  })),
   {
     mutant: 'rule rebuild: own slices',
     reason:
