@@ -6,6 +6,7 @@
 
 import { compare } from './compare/compare.js';
 import { COMPARE_HELP } from './compare/options.js';
+import { CORES_HELP, runCores } from './cores/cores.js';
 import { measureGroups } from './groups/groups.js';
 import { parseGroupsOptions } from './groups/options.js';
 import { publishGroups } from './groups/report.js';
@@ -72,6 +73,12 @@ const BENCHMARKS: Readonly<Record<string, Entry>> = {
     help: 'what the main settings do, one table each: settings [PART...]',
     run: async (args) => {
       if (!(await runSettings(args))) process.exitCode = 1;
+    },
+  },
+  cores: {
+    help: 'rates on a model of many cores, beside Ratis and MinIO: cores [PART...]',
+    run: async (args) => {
+      if (!(await runCores(args))) process.exitCode = 1;
     },
   },
   writes: {
@@ -153,7 +160,15 @@ const BENCHMARKS: Readonly<Record<string, Entry>> = {
 
 function usage(): string {
   const names = Object.entries(BENCHMARKS).map(([name, { help }]) => `  ${name.padEnd(10)}${help}`);
-  const help = [COMPARE_HELP, SETTINGS_HELP, STREAM_HELP, STORE_HELP, OPTIONS_HELP, MICRO_HELP];
+  const help = [
+    COMPARE_HELP,
+    SETTINGS_HELP,
+    CORES_HELP,
+    STREAM_HELP,
+    STORE_HELP,
+    OPTIONS_HELP,
+    MICRO_HELP,
+  ];
   return `npm run bench -- NAME [options]\n\n${names.join('\n')}\n${help.join('')}`;
 }
 
@@ -173,7 +188,8 @@ async function main(args: readonly string[]): Promise<void> {
 }
 
 // The `exit` handlers kill the servers.
-for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
+  process.once(signal, () => process.exit(130));
 main(process.argv.slice(2)).catch((error: unknown) => {
   console.error(`bench: ${error instanceof Error ? error.message : String(error)}`);
   process.exit(1);

@@ -37,8 +37,11 @@ export class LoadClient {
     this.#serverPids = serverPids;
   }
 
-  /** Runs a phase, and calls `onWarm` after its warm-up. Rejects if a request fails or hangs. */
-  async load(phase: Phase, onWarm?: () => void): Promise<PhaseFigures> {
+  /**
+   * Runs a phase. Calls `onWarm` after its warm-up, and `onMeasured` before the last requests
+   * drain. Rejects if a request fails or hangs.
+   */
+  async load(phase: Phase, onWarm?: () => void, onMeasured?: () => void): Promise<PhaseFigures> {
     const display = new Display(this.#program.name, (rate) => `${Math.round(rate)} /s`);
     const startMs = performance.now();
     let isWarmup = true;
@@ -47,10 +50,11 @@ export class LoadClient {
       display.progress({ elapsedSeconds, perSecond, isWarmup });
     };
     try {
-      return await this.#measure(phase, () => {
+      const warm = () => {
         isWarmup = false;
         onWarm?.();
-      });
+      };
+      return await this.#measure(phase, warm, onMeasured);
     } finally {
       this.#program.onProgress = undefined;
       display.done();
@@ -69,7 +73,7 @@ export class LoadClient {
     await this.#program.event('checked', GRACE_MS);
   }
 
-  async #measure(phase: Phase, onWarm: () => void): Promise<PhaseFigures> {
+  async #measure(phase: Phase, onWarm: () => void, onMeasured?: () => void): Promise<PhaseFigures> {
     const { kind, inFlight, sizeBytes } = phase;
     const warmupMs = Math.round(phase.warmupSeconds * 1_000);
     const measureMs = Math.round(phase.seconds * 1_000);
@@ -79,6 +83,7 @@ export class LoadClient {
     onWarm();
     await this.#program.event('drain', measureMs + GRACE_MS);
     const usage = finish();
+    onMeasured?.();
     const result = await this.#program.event('result', GRACE_MS);
     const count = Number(result['count']);
     if (!(count > 0)) throw new Error('no request completed during the measurement');

@@ -12,6 +12,8 @@ export interface Tuning {
   readonly nodeOptions: readonly string[];
   /** Settings for Kontiki's servers. */
   readonly properties: Readonly<Record<string, string>>;
+  /** Kontiki's servers do not get the flow-control window that Ratis' servers get. */
+  readonly hasDefaultWindow?: boolean;
 }
 
 /** How to set up the servers of a measurement. All connections use mutual TLS. */

@@ -19,13 +19,14 @@ const SERVER_PROPERTIES = {
   'raft.server.rpc.first-election.timeout.min': '500ms',
   'raft.server.rpc.first-election.timeout.max': '1000ms',
   'raft.server.read.option': 'LINEARIZABLE',
-  'raft.grpc.flow.control.window': '5MB',
 };
+
+const WINDOW = { 'raft.grpc.flow.control.window': '5MB' };
 
 const CLIENT_PROPERTIES = {
   'raft.client.async.outstanding-requests.max': '4096',
   'raft.client.rpc.request.timeout': '30s',
-  'raft.grpc.flow.control.window': '5MB',
+  ...WINDOW,
 };
 
 function versionIn(path: string, pattern: RegExp): string {
@@ -62,10 +63,11 @@ const kontiki: System = {
   title: () => 'Kontiki',
   reportsReady: true,
   server: (layout, peer) => {
-    const { nodeOptions, properties } = layout.setup.tuning;
+    const { nodeOptions, properties, hasDefaultWindow } = layout.setup.tuning;
     const { borrowsData, rotatedFiles } = { ...VALUE_FILES_DEFAULTS, ...layout.setup.valueFiles };
     const fileArguments = { borrowsData: `${borrowsData}`, rotatedFiles: `${rotatedFiles}` };
     const values = {
+      ...(hasDefaultWindow ? {} : WINDOW),
       ...{ ...serverArguments(layout, peer), ...propertiesOf(layout), ...properties },
       ...(layout.setup.largeValues ? fileArguments : {}),
     };
@@ -117,6 +119,7 @@ const ratis: System = {
   server: (layout, peer) => {
     const values = {
       ...serverArguments(layout, peer),
+      ...WINDOW,
       ...propertiesOf(layout),
       ...RATIS_PROPERTIES,
     };

@@ -14,7 +14,7 @@ interface Variant {
   readonly window: string;
 }
 
-/** The defaults first. A connection stays on one thread, so the others have four threads. */
+/** No threads first. A connection stays on one thread, so the others have four threads. */
 const VARIANTS: readonly Variant[] = [
   { workers: 0, connections: 1, window: '1MB' },
   ...['1MB', '5MB'].flatMap((window) =>

@@ -21,10 +21,11 @@ export const SETTINGS_OPTIONS_HELP = `\
   --tmpfs DIR   a directory in memory (default /dev/shm)
 `;
 
-/** No part means all of `known`. Throws on a part or an option that is unknown or out of range. */
+/** No part means the `usual` ones. Throws on an unknown part, and on a bad option. */
 export function parseSettingsOptions(
   args: readonly string[],
   known: readonly string[],
+  { benchmark = 'settings', usual = known } = {},
 ): SettingsOptions {
   const { values, positionals } = parseArgs({
     args: [...args],
@@ -37,11 +38,12 @@ export function parseSettingsOptions(
     },
   });
   const unknown = positionals.find((name) => !known.includes(name));
-  if (unknown !== undefined) throw new Error(`settings ${unknown}: expected ${known.join(', ')}`);
+  if (unknown !== undefined)
+    throw new Error(`${benchmark} ${unknown}: expected ${known.join(', ')}`);
   const scale = Number(values.scale);
   if (!(scale > 0 && scale <= SCALE_MAX)) {
     throw new Error(`--scale ${values.scale}: expected a number above 0, up to ${SCALE_MAX}`);
   }
-  const parts = positionals.length === 0 ? known : [...new Set(positionals)];
+  const parts = positionals.length === 0 ? usual : [...new Set(positionals)];
   return { parts, scale, hasOthers: !values.alone, disk: values.disk, tmpfs: values.tmpfs };
 }

@@ -15,16 +15,29 @@ const PARTS: Readonly<Record<string, SettingsPart>> = {
   dfsio,
 };
 
+export function helpOf(parts: Readonly<Record<string, SettingsPart>>): string {
+  const lines = Object.entries(parts).map(([name, { help }]) => `  ${name.padEnd(14)}${help}\n`);
+  return lines.join('');
+}
+
 export const SETTINGS_HELP = `
 Parts and options of settings (name the parts to run; default: all):
-${Object.entries(PARTS)
-  .map(([name, { help }]) => `  ${name.padEnd(14)}${help}\n`)
-  .join('')}${SETTINGS_OPTIONS_HELP}`;
+${helpOf(PARTS)}${SETTINGS_OPTIONS_HELP}`;
 
 /** Resolves to whether every row has a result. */
-export async function runSettings(args: readonly string[]): Promise<boolean> {
-  const options = parseSettingsOptions(args, Object.keys(PARTS));
-  const parts = options.parts.flatMap((name) => PARTS[name] ?? []);
+export function runSettings(args: readonly string[]): Promise<boolean> {
+  return runParts('settings', PARTS, args, Object.keys(PARTS));
+}
+
+/** Runs the parts that `args` name, or else the `usual` ones. */
+export async function runParts(
+  benchmark: string,
+  all: Readonly<Record<string, SettingsPart>>,
+  args: readonly string[],
+  usual: readonly string[],
+): Promise<boolean> {
+  const options = parseSettingsOptions(args, Object.keys(all), { benchmark, usual });
+  const parts = options.parts.flatMap((name) => all[name] ?? []);
   if (!isInNamespace()) {
     for (const part of parts) await part.prepare?.(options);
     if (parts.some((part) => part.needsNamespace?.(options))) return await runInNamespace();

@@ -36,6 +36,7 @@ export interface KontikiSetup {
   readonly redundancy?: string;
   /** The number of `--disk` directories of each node. */
   readonly disks?: number;
+  readonly env?: Readonly<Record<string, string>>;
 }
 
 /** The roles of the processes that form the cluster, and of those that join. A `node` has all. */
@@ -76,7 +77,14 @@ export function s3EndpointOf({ nodes, credentials }: StoreCluster): S3Endpoint {
 /** Starts processes of `kontiki-objectstore start`, runs `action`, and cleans up. */
 export function withKontiki(
   options: StoreOptions,
-  { settings = [], servesOzone = false, hasMasterKey = false, redundancy, disks = 0 }: KontikiSetup,
+  {
+    settings = [],
+    servesOzone = false,
+    hasMasterKey = false,
+    redundancy,
+    disks = 0,
+    env,
+  }: KontikiSetup,
   action: (cluster: KontikiCluster) => Promise<void>,
 ): Promise<void> {
   const [founders, joiners] = rolesOf(options);
@@ -103,6 +111,7 @@ export function withKontiki(
       size: founders.length,
       parentDirectory: directory,
       args,
+      env,
       onLog: (index, line) => {
         if (isReady) console.error(`  process ${index + 1}: ${line}`);
       },

@@ -31,18 +31,24 @@ export class S3Load {
     await connection.send({ method: 'PUT', path: `/${BUCKET}` });
   }
 
-  put(prefix: string, loop: Loop): Promise<Timing> {
+  put(prefix: string, loop: Loop, size = OBJECT_BYTES): Promise<Timing> {
     return this.#run(loop, (connection, index) => {
-      const body = this.#content.slice(index, 0, OBJECT_BYTES);
+      const body = this.#content.slice(index, 0, size);
       return connection.send({ method: 'PUT', path: `/${BUCKET}/${keyOf(prefix, index)}`, body });
     });
   }
 
   /** Goes round the first `keys` objects that `put` has written. */
-  get(prefix: string, keys: number, loop: Loop, onHead?: (head: string) => void): Promise<Timing> {
+  get(
+    prefix: string,
+    keys: number,
+    loop: Loop,
+    onHead?: (head: string) => void,
+    size = OBJECT_BYTES,
+  ): Promise<Timing> {
     return this.#run(loop, async (connection, turn) => {
       const path = `/${BUCKET}/${keyOf(prefix, turn % keys)}`;
-      const verifier = this.#content.verifier(turn % keys, 0, OBJECT_BYTES);
+      const verifier = this.#content.verifier(turn % keys, 0, size);
       const { head } = await connection.send({ method: 'GET', path, onData: verifier.take });
       verifier.finish();
       onHead?.(head);

@@ -54,7 +54,12 @@ export function installS3Servers(options: StoreOptions): void {
   throw new Error('cannot install the other S3 servers: install micromamba, or use --programs');
 }
 
-export function withMinio(options: StoreOptions, action: Action, drives = 1): Promise<void> {
+export function withMinio(
+  options: StoreOptions,
+  action: Action,
+  drives = 1,
+  variables: readonly string[] = [],
+): Promise<void> {
   return Servers.run(options.directory, async (servers) => {
     const { directory, processes } = servers;
     const s3 = { port: 9000, id: hex(10), secret: hex(20) };
@@ -64,6 +69,7 @@ export function withMinio(options: StoreOptions, action: Action, drives = 1): Pr
       `MINIO_KMS_SECRET_KEY=bench:${randomBytes(32).toString('base64')}`,
       // Otherwise it refuses several drives on the file system of the root directory.
       ...(drives > 1 ? ['MINIO_CI_CD=1'] : []),
+      ...variables,
     ];
     const paths = join(directory, drives > 1 ? `drive{1...${drives}}` : 'drive');
     const args = ['server', paths, '--address', `${HOST}:${s3.port}`];

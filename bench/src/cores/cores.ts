@@ -1,0 +1,20 @@
+/** Rates on a model of a machine with many cores, where the busiest thread sets the limit. */
+import type { SettingsPart } from '../settings/part.js';
+import { helpOf, runParts } from '../settings/settings.js';
+import { burst } from './burst.js';
+import { connections, library } from './library.js';
+import { requireSlowCores } from './slow-cores.js';
+import { store } from './store.js';
+
+const PARTS: Readonly<Record<string, SettingsPart>> = { library, connections, burst, store };
+
+export const CORES_HELP = `
+Parts of cores, each of which takes under ten minutes (default: library). Its options are those of
+settings:
+${helpOf(PARTS)}`;
+
+/** Resolves to whether every row has a result. */
+export function runCores(args: readonly string[]): Promise<boolean> {
+  requireSlowCores();
+  return runParts('cores', PARTS, args, ['library']);
+}

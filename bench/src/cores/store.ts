@@ -1,0 +1,118 @@
+/** One node of the object store with one drive beside MinIO, each on eight cores of the model. */
+import { requireDisk } from '../disk.js';
+import type { SettingsOptions } from '../settings/options.js';
+import type { SettingsPart } from '../settings/part.js';
+import { withKontiki } from '../store/kontiki-cluster.js';
+import { perSecond, type Timing } from '../store/loop.js';
+import { figure, printTable, quotient, step } from '../store/markdown.js';
+import { parseStoreOptions } from '../store/options.js';
+import { S3Load } from '../store/s3-load.js';
+import {
+  installS3Servers,
+  type S3Service,
+  START_TIMEOUT_MS,
+  withMinio,
+} from '../store/s3-servers.js';
+import { flushPageCache, requireFreeSpace, retry } from '../store/workspace.js';
+import { BIG_MACHINE } from './library-model.js';
+import { busiestText, percent } from './report.js';
+import { type ModelUsage, SlowCores } from './slow-cores.js';
+
+const CORES = 8;
+const SHARE = 0.1;
+/** What an idle node uses for its timers, which the model does not slow. */
+const IDLE_SHARE = 0.027;
+/** Long enough for the gateway threads to start by themselves, and for V8 to compile in each. */
+const WARM_SECONDS = { Kontiki: 30, MinIO: 5 } as const;
+const SECONDS = 10;
+const SPACE_BYTES = 12e9;
+
+const SIZES = [
+  { title: '4 KiB', bytes: 4 << 10, inFlight: 128 },
+  { title: '256 KiB', bytes: 256 << 10, inFlight: 64 },
+  { title: '8 MiB', bytes: 8 << 20, inFlight: 16 },
+] as const;
+
+type Figures = Map<string, ModelUsage & { readonly rate: number }>;
+
+const storeOptions = ({ disk }: SettingsOptions) =>
+  parseStoreOptions(['--directory', disk, '--replicas', '1']);
+
+/** Adds the rows of one system to `figures`. GETs go round all keys of the PUTs' warm-up. */
+async function measure(
+  name: keyof typeof WARM_SECONDS,
+  { s3, processes, directory }: S3Service,
+  scale: number,
+  figures: Figures,
+): Promise<void> {
+  const load = new S3Load(s3);
+  await retry(START_TIMEOUT_MS, () => load.createBucket());
+  const idleShare = name === 'Kontiki' ? IDLE_SHARE : 0;
+  const machines = processes.map(({ pid }) => ({ pid, cores: CORES, idleShare }));
+  /** Returns the number of requests in the warm-up. */
+  const row = async (title: string, run: (phase: string, seconds: number) => Promise<Timing>) => {
+    step(`${name}: ${title}`);
+    const warm = await run('warm', WARM_SECONDS[name] * scale);
+    flushPageCache(directory);
+    using model = new SlowCores(SHARE, machines);
+    const finish = model.measure();
+    const rate = perSecond(await run('slow', SECONDS * scale));
+    figures.set(title, { ...finish(), rate });
+    return warm.taskSeconds.length;
+  };
+  for (const { title, bytes, inFlight } of SIZES) {
+    const keys = await row(`PUT of ${title}, ${inFlight} in flight`, (phase, seconds) =>
+      load.put(`${phase}-${bytes}`, { inFlight, seconds }, bytes),
+    );
+    await row(`GET of ${title}`, (_phase, seconds) =>
+      load.get(`warm-${bytes}`, keys, { inFlight, seconds }, undefined, bytes),
+    );
+  }
+}
+
+export const store: SettingsPart = {
+  help: 'PUTs and GETs of one node of the object store, beside MinIO',
+  needsNamespace: ({ hasOthers }) => hasOthers,
+  prepare(options) {
+    requireDisk(options.disk, '--disk');
+    requireFreeSpace(options.disk, SPACE_BYTES * options.scale);
+    if (options.hasOthers) installS3Servers(storeOptions(options));
+  },
+  async run(options, failures) {
+    const [own, other]: [Figures, Figures] = [new Map(), new Map()];
+    const env = {
+      ...{ KONTIKI_TEST_CORES: `${CORES}`, KONTIKI_TEST_S3_THREADS: '0' },
+      NODE_OPTIONS: `--require ${JSON.stringify(BIG_MACHINE)}`,
+    };
+    await failures.attempt('Kontiki', () =>
+      withKontiki(storeOptions(options), { env }, (node) =>
+        measure('Kontiki', node, options.scale, own),
+      ),
+    );
+    if (options.hasOthers) {
+      const use = (node: S3Service) => measure('MinIO', node, options.scale, other);
+      await failures.attempt('MinIO', () =>
+        withMinio(storeOptions(options), use, 1, [`GOMAXPROCS=${CORES}`]),
+      );
+    }
+    const rows = [...own].map(([title, { rate, machines, idle }]) => {
+      const minio = other.get(title);
+      return [
+        ...[title, figure(rate), figure(minio?.rate), figure(quotient(rate, minio?.rate))],
+        ...[busiestText(machines[0]), percent(Math.min(idle, minio?.idle ?? 1))],
+      ];
+    });
+    printTable(
+      'One node with one drive and eight cores, at its defaults:',
+      [
+        'requests a second',
+        'Kontiki',
+        'MinIO',
+        'ratio',
+        "Kontiki's busiest threads",
+        'real cores idle',
+      ],
+      rows,
+    );
+  },
+};
