@@ -2,6 +2,7 @@ import type { Logger } from '../common/logger.js';
 import type { OptionTypesOf } from '../common/option-checks.js';
 import type { Runtime } from '../common/runtime.js';
 import type { Tracing } from '../common/tracing.js';
+import { isSet } from '../config/is-set.js';
 import type { RaftProperties } from '../config/raft-properties.js';
 import type { RaftOptions } from '../config/registry.js';
 import type { MetricRegistries } from '../metrics/metric-registries.js';
@@ -96,6 +97,7 @@ export function limitsOf(properties: RaftProperties): TransportLimits {
     maxInboundMessageBytes: maxMessageBytes,
     maxOutboundMessageBytes: maxMessageBytes,
     flowControlWindowBytes: properties.get('raft.grpc.flow.control.window'),
+    growsWindow: !isSet(properties, 'raft.grpc.flow.control.window'),
     sendBufferBytes: SEND_BUFFER_BYTES,
     maxHeaderListBytes: MAX_HEADER_LIST_BYTES,
     keepaliveTimeMs: 0,

@@ -16,6 +16,7 @@ import type { PeerConnection } from '../rpc/ratis/client/peer-connection.js';
 import { replyFromWire } from '../rpc/ratis/client/reply.js';
 import type { RequestStream, RequestStreamListener } from '../rpc/ratis/client/request-stream.js';
 import { isFaultOfRequest } from '../rpc/ratis/client/status-error.js';
+import { OpenMessages } from '../rpc/ratis/open-messages.js';
 import type { ClientCore } from './client-core.js';
 import type { OrderedCall } from './ordered-call.js';
 import { isRejected } from './rejection.js';
@@ -55,6 +56,9 @@ export class SlidingWindow implements RequestStreamListener {
   #streamCount = 0;
   #connection: PeerConnection | undefined;
   #full = false;
+  /** True if the window should continue on a new stream once nothing is in flight. */
+  #isMoveRequested = false;
+  #openMessages = new OpenMessages();
   #isBackingOff = false;
   /** True if a request in the window was aborted. */
   #hasAborted = false;
@@ -137,6 +141,11 @@ export class SlidingWindow implements RequestStreamListener {
 
   onDrain(): void {
     this.#full = false;
+    this.#pump();
+  }
+
+  onMoveRequested(): void {
+    this.#isMoveRequested = true;
     this.#pump();
   }
 
@@ -278,6 +287,10 @@ export class SlidingWindow implements RequestStreamListener {
       this.#hasAborted = false;
       for (const call of this.#dropAborted(this.#inFlight)) this.#onDone(call);
     }
+    if (this.#mustMove && this.#inFlight === 0) {
+      this.#stream?.abandon(false);
+      this.#forgetStream();
+    }
     if (this.#isBackingOff || this.#calls.length === 0) return;
     if (this.#inFlight === 0 && !this.#prepareStream()) return;
     if (!this.#firstReplied) {
@@ -286,9 +299,13 @@ export class SlidingWindow implements RequestStreamListener {
     }
     while (this.#inFlight < this.#calls.length && !this.#full) {
       // If another leader is known, let the in-flight requests finish first.
-      if (this.#stream === undefined || this.#hasLeaderMoved()) return;
+      if (this.#stream === undefined || this.#hasLeaderMoved() || this.#mustMove) return;
       this.#sendNext(false);
     }
+  }
+
+  get #mustMove(): boolean {
+    return this.#isMoveRequested && this.#openMessages.isEmpty;
   }
 
   #hasLeaderMoved(): boolean {
@@ -323,6 +340,7 @@ export class SlidingWindow implements RequestStreamListener {
     if (isFirst) call.isFirst = true;
     call.sentMs = this.#core.runtime.clock.nowMs();
     call.sentCount++;
+    this.#openMessages.track(call.type);
     this.#inFlight++;
     this.#timer.arm(call.sentMs + this.#timeoutOf(call));
     // The caller may change the content once the call has settled. Only an abort settles it before
@@ -342,6 +360,8 @@ export class SlidingWindow implements RequestStreamListener {
     this.#inFlight = 0;
     this.#firstReplied = false;
     this.#full = false;
+    this.#isMoveRequested = false;
+    this.#openMessages = new OpenMessages();
     this.#timer.cancel();
   }
 

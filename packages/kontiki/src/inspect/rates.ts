@@ -17,6 +17,10 @@ export interface MemberRates {
   readonly flushedMs: number | null;
   readonly committedMs: number | null;
   readonly appliedMs: number | null;
+  /** The server's I/O threads at the end of the interval; null if it does not report them. */
+  readonly ioThreads: number | null;
+  /** The connections on which the server sends entries, for all its groups and followers. */
+  readonly appendConnections: number | null;
 }
 
 /** `kontiki top --json`, version 1 of its schema. */
@@ -55,6 +59,8 @@ function ratesOfMember(before: MemberView | undefined, now: MemberView, seconds:
     flushedMs: mean('flushed'),
     committedMs: mean('committed'),
     appliedMs: mean('applied'),
+    ioThreads: values?.['ioThreads'] ?? null,
+    appendConnections: values?.['appendConnections'] ?? null,
   };
 }
 
@@ -72,7 +78,7 @@ export function ratesBetween(before: Survey, now: Survey): GroupRates {
 
 const HEAD = [
   ...['PEER', 'ROLE', 'APPLIED/S', 'WRITES/S', 'READS/S', 'SYNCS/S', 'SYNC', 'WRITE'],
-  ...['ON DISK', 'MAJORITY', 'APPLIED'],
+  ...['ON DISK', 'MAJORITY', 'APPLIED', 'THREADS', 'CONNECTIONS'],
 ];
 
 export function ratesText(rates: GroupRates): string {
@@ -86,6 +92,7 @@ export function ratesText(rates: GroupRates): string {
     perSecond(one.readsPerSecond),
     perSecond(one.syncsPerSecond),
     ...[one.syncMs, one.writeMs, one.flushedMs, one.committedMs, one.appliedMs].map(time),
+    ...[one.ioThreads, one.appendConnections].map((count) => `${count ?? '-'}`),
   ]);
   const leader = rates.members.find(({ role }) => role === 'LEADER')?.id ?? null;
   return `${headLine(rates.group, leader)}${tableText([HEAD, ...rows])}`;

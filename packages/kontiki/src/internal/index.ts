@@ -4,6 +4,8 @@
  *
  * @module kontiki/internal
  */
+export { UNEVEN } from '../common/balance.js';
+export { Demand, type Load, SATURATED, threadsFor } from '../common/demand.js';
 export { type Loan, loanOf } from '../common/loans.js';
 export { eventOf, type RaftLogEvent, withEvent } from '../common/log-events.js';
 export { printable } from '../common/printable.js';
@@ -20,6 +22,7 @@ export {
   copySocketHandle,
   type SocketHandle,
 } from '../rpc/threads/accepting.js';
+export { replaceSharedPool } from '../rpc/threads/elastic/elastic-pool.js';
 export { ThreadedTransport } from '../rpc/threads/index.js';
 export { isRetainedBy } from '../rpc/threads/server-stream.js';
 export { isAnyThreadStuck, Supervisor, startWorker } from '../rpc/threads/supervisor.js';
@@ -32,6 +35,7 @@ export {
   type TransportLimits,
 } from '../rpc/transport.js';
 export { unlessAborted } from '../runtime/abort.js';
+export { busyMeter, type Means, machineMeans, spareCoresMeter } from '../runtime/machine.js';
 export { openFilesMax } from '../runtime/open-files.js';
 export { ALIGNMENT_BYTES, isPageAligned } from '../runtime/page-aligned.js';
 export { Semaphore } from '../runtime/semaphore.js';

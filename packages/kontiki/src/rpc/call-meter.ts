@@ -128,6 +128,10 @@ export class MeteredListener implements StreamListener {
   onDrain(): void {
     this.#listener.onDrain?.();
   }
+
+  onMoveRequested(): void {
+    this.#listener.onMoveRequested?.();
+  }
 }
 
 function meteredCall(call: ServerCall, meter: MethodMeter): ServerCall {

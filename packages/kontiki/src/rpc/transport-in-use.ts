@@ -1,9 +1,11 @@
 import type { Logger } from '../common/logger.js';
 import type { Runtime } from '../common/runtime.js';
+import { isSet } from '../config/is-set.js';
 import type { RaftProperties } from '../config/raft-properties.js';
 import { LazyNettyTransport } from './netty/lazy-transport.js';
 import { RenewableTls } from './renewable-tls.js';
 import { checkDefaultTransport, usesNetty } from './rpc-type.js';
+import { sharedPool } from './threads/elastic/elastic-pool.js';
 import { ThreadedTransport } from './threads/index.js';
 import type { NamedSlots } from './tls/slots.js';
 import type { RpcTransport } from './transport.js';
@@ -19,6 +21,8 @@ export interface TransportInUse {
    * (`ClientStream.standIn`).
    */
   backAt(atMs: number): void;
+  /** The I/O threads that run now; 0 for a transport that a program supplied. */
+  threadCount(): number;
   /** See `RenewableTls.update`. */
   updateTls(initial: NamedSlots, next: NamedSlots): void;
   /** Ends the event-loop threads, after all channels and servers were closed. */
@@ -49,15 +53,21 @@ export function transportInUse(
           : threadless.afterInput(callback),
       // The transport may be shared with other users, which have their own schedules.
       backAt: () => undefined,
+      threadCount: () => 0,
       close: () => Promise.resolve(),
     };
   }
   checkDefaultTransport(properties);
+  const clients = !isSet(properties, 'raft.grpc.client.worker-group.size');
+  const servers = !isSet(properties, 'raft.grpc.server.worker-group.size');
+  const pool = clients || servers ? sharedPool() : undefined;
+  const heartbeatMs = properties.get('raft.server.rpc.timeout.min') / 2;
   const transport = new ThreadedTransport({
     ...context,
+    elastic: pool && { pool, clients, servers, pauseMsMax: heartbeatMs },
     clientThreads: properties.get('raft.grpc.client.worker-group.size'),
     serverThreads: properties.get('raft.grpc.server.worker-group.size'),
-    standInMs: properties.get('raft.server.rpc.timeout.min') / 2,
+    standInMs: heartbeatMs,
   });
   const renewable = new RenewableTls(transport);
   return {
@@ -65,6 +75,7 @@ export function transportInUse(
     updateTls: (initial, next) => renewable.update(initial, next),
     afterInput: (callback) => transport.afterInput(callback),
     backAt: (atMs) => transport.backAt(atMs),
+    threadCount: () => transport.threadCount,
     close: () => transport.close(),
   };
 }

@@ -76,6 +76,13 @@ export interface StreamListener {
   onEnd(status: RpcStatus): void;
   /** There is capacity again after `send` returned false. */
   onDrain?(): void;
+  /**
+   * The stream's connection is moving to another thread, at either end. The stream keeps working.
+   * A client finishes the requests in flight and continues on a new stream. A server gets this
+   * event only for a peer that does not move by itself, and may get it repeatedly. A listener
+   * that wraps another one must pass this event on, or that stream stays where it is.
+   */
+  onMoveRequested?(): void;
 }
 
 /** Common to both ends of a stream. */
@@ -179,6 +186,18 @@ export interface PendingCall {
 
 export type ChannelState = 'idle' | 'connecting' | 'ready' | 'backoff' | 'closed';
 
+/**
+ * The state of the I/O threads, as seen from a channel whose streams run in one of them.
+ *
+ * @internal
+ */
+export interface ChannelLoad {
+  /** True if the channel's own thread has little time left. */
+  readonly isSaturated: boolean;
+  /** The number of I/O threads that could serve a channel. */
+  readonly threads: number;
+}
+
 /** A connection to one address; connects on first use, reconnects with back-off. */
 export interface RpcChannel {
   readonly target: string;
@@ -188,6 +207,12 @@ export interface RpcChannel {
    * connections.
    */
   readonly connects?: number;
+  /**
+   * Undefined unless the load has moved the channel's streams to an I/O thread.
+   *
+   * @internal
+   */
+  readonly load?: ChannelLoad | undefined;
   /**
    * Opens a bidirectional stream. While connecting, messages are buffered (bounded by the stream's
    * high-water mark).
@@ -305,6 +330,12 @@ export interface TransportLimits {
   readonly maxOutboundMessageBytes: number;
   /** HTTP/2 window of each stream and of the connection, bytes. */
   readonly flowControlWindowBytes: number;
+  /**
+   * True if the windows may grow beyond `flowControlWindowBytes` to fill a link with a long delay.
+   *
+   * @internal
+   */
+  readonly growsWindow?: boolean;
   /** The high-water mark above which `send` returns false, in bytes per stream. */
   readonly sendBufferBytes: number;
   /** Largest header list accepted, bytes (HTTP/2 accounting). */

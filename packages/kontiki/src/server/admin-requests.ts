@@ -34,8 +34,16 @@ export class AdminRequests {
   readonly #host: AdminHost;
   readonly #results: AdminResults;
   readonly #timers: Timers;
+  readonly #serverValues: () => Readonly<Record<string, number>>;
 
-  constructor(host: AdminHost, results: AdminResults, timers: Timers) {
+  /** `serverValues` are added to the diagnostics of each group. */
+  constructor(
+    host: AdminHost,
+    results: AdminResults,
+    timers: Timers,
+    serverValues: () => Readonly<Record<string, number>>,
+  ) {
+    this.#serverValues = serverValues;
     this.#host = host;
     this.#results = results;
     this.#timers = timers;
@@ -129,7 +137,7 @@ export class AdminRequests {
       isRaftStorageHealthy,
       conf: division.configuration,
       logInfo: division.logInfo,
-      diagnostics,
+      diagnostics: { ...diagnostics, values: { ...diagnostics.values, ...this.#serverValues() } },
     };
   }
 

@@ -10,7 +10,7 @@ export interface PeerConnectionSettings {
   readonly heartbeatChannel: boolean;
   readonly requestTimeoutMs: number;
   /** The number of connections to each peer for log entries. */
-  readonly appendConnections: number;
+  readonly appendConnections: number | 'followsLoad';
   readonly connectionPolicy: ConnectionPolicy;
   nowMs(): number;
 }
@@ -56,6 +56,12 @@ export class PeerConnections {
     const stubs = this.#tryToCreate(address);
     this.#byPeer.set(key, stubs);
     return stubs;
+  }
+
+  /** The number of connections on which groups send entries, to all peers together. */
+  get appendConnectionCount(): number {
+    const all = [...this.#byPeer.values()];
+    return all.reduce((sum, stubs) => sum + (stubs?.appendConnectionCount ?? 0), 0);
   }
 
   close(graceMs: number): void {

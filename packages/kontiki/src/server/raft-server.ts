@@ -153,7 +153,7 @@ export class RaftServer {
     }
     const { clock, timers } = this.#runtime;
     const adminResults = new AdminResults(() => clock.nowMs(), this.#config.retryCacheExpiryMs);
-    this.#admin = new AdminRequests(this, adminResults, timers);
+    this.#admin = new AdminRequests(this, adminResults, timers, this.#observeTransport());
     const router = new RequestRouter(this, this.#admin, new SparseWarnings(this.#logger, clock));
     this.#clientService = new ClientProtocolService(
       router,
@@ -447,6 +447,14 @@ export class RaftServer {
       new ConnectionMetrics(this.metrics, this.id),
       this.#logger,
     );
+  }
+
+  /** Registers the gauges of threads and connections, and returns a reader of their values. */
+  #observeTransport(): () => Record<string, number> {
+    const ioThreads = () => this.#transport.threadCount();
+    const appendConnections = () => this.#peers.appendConnectionCount;
+    this.processMetrics.observe({ ioThreads, appendConnections }, undefined);
+    return () => ({ ioThreads: ioThreads(), appendConnections: appendConnections() });
   }
 
   #createPauseMonitor(): PauseMonitor {

@@ -14,14 +14,14 @@ const MAX_CONNECTIONS = 4096;
 const INBOUND_MEMORY_BYTES = 128 * 1024 * 1024;
 
 export function createRaftServer(
-  context: RoleContext,
+  context: RoleContext & { readonly settings?: Partial<DatanodeSettings> | undefined },
   settings: DatanodeSettings,
   stateMachineRegistry: (groupId: RaftGroupId) => StateMachine | undefined,
 ): RaftServer {
   const { node, directory, bindHost, tls, runtime, logger, fileSystem } = context;
   const properties = raftPropertiesOf(context, 'datanodeRaft', {
     ...RAFT_DEFAULTS,
-    ...workerGroupsOf(settings),
+    ...workerGroupsOf(context.settings?.portThreads),
     'raft.server.log.segment.cache.size.max': `${settings.followerCacheBytes}`,
     'raft.netty.dataStream.host': bindHost,
     'raft.netty.dataStream.port': `${parseAddress(node.address).port + PORT_OFFSETS.dataStream}`,

@@ -17,7 +17,8 @@ export interface DatanodeSettings {
   /**
    * The threads for the sockets of each of its three ports, up to 16. With any, one more computes
    * checksums. `start` and `server` choose 2 on
-   * [a large machine](threads.md#threads-for-the-ports).
+   * [a large machine](threads.md#threads-for-the-ports). Without this setting, the threads of the
+   * Raft port follow the load.
    */
   readonly portThreads: number;
   /** A checksum thread that has not answered for this long is replaced. */

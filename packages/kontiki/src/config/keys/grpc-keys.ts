@@ -23,9 +23,14 @@ export const GRPC_KEYS = defineKeys('grpc', {
     max: INT_MAX,
     note: 'at least 1MB above raft.server.log.appender.buffer.byte-limit',
   }),
-  'raft.grpc.flow.control.window': size('1MB', 'HTTP/2 flow-control window of each stream.', {
-    max: INT_MAX,
-  }),
+  'raft.grpc.flow.control.window': size(
+    '1MB',
+    'HTTP/2 flow-control window of each stream. When not set, it ' +
+      'grows up to 16MB on a link with a long delay.',
+    {
+      max: INT_MAX,
+    },
+  ),
   'raft.grpc.admin.host': optionalText('Host of the admin listener, if it has its own port.', {
     fallback: SERVER_HOST,
   }),
@@ -37,7 +42,8 @@ export const GRPC_KEYS = defineKeys('grpc', {
   'raft.grpc.client.worker-group.size': int(
     '0',
     'Event-loop threads for the outgoing connections of a client or server. They send a ' +
-      "leader's heartbeats while its main thread is blocked.",
+      "leader's heartbeats while its main thread is blocked. When not set, threads follow the " +
+      'bulk traffic, and heartbeats stay on the main thread.',
     GROUP,
   ),
   'raft.grpc.server.host': optionalText(
@@ -53,7 +59,7 @@ export const GRPC_KEYS = defineKeys('grpc', {
   'raft.grpc.server.worker-group.size': int(
     '0',
     'Event-loop threads that serve accepted connections; outside Linux this may be limited ' +
-      'to one per port.',
+      'to one per port. When not set, threads follow the bulk traffic.',
     GROUP,
   ),
   'raft.grpc.server.async.request.thread.pool.cached': bool(
@@ -101,7 +107,8 @@ export const GRPC_KEYS = defineKeys('grpc', {
   }),
   'raft.grpc.server.log.appender.connections': int(
     '1',
-    'Connections for appends from one server to another; each group stays on one of them.',
+    'Connections for appends from one server to another; each group stays on one of them. When ' +
+      'not set, up to 8 connections follow the load.',
     { ...CONNECTIONS, alias: 'raft.grpc.server.log-appender.connections' },
   ),
   'raft.grpc.server.log-appender.connections': int(

@@ -15,6 +15,7 @@ import type {
 import { UnaryCallListener } from '../unary.js';
 import { type ClientStreamContext, GrpcClientStream } from './client-stream.js';
 import { ConnectionSlot } from './connection-slot.js';
+import { BulkMeter } from './http2/bulk-meter.js';
 import { parseTarget } from './target.js';
 
 /** The precedence of the two connections' states in the channel's state. */
@@ -48,7 +49,8 @@ export class GrpcChannel implements RpcChannel {
     this.#runtime = runtime;
     this.#tls = options.tls && clientTlsContext(options.tls);
     const scheme = options.tls === undefined ? 'http' : 'https';
-    this.#context = { target, scheme, limits: options.limits, runtime };
+    const bulk = new BulkMeter(runtime.clock.nowMs());
+    this.#context = { target, scheme, limits: options.limits, runtime, bulk };
     const slotOptions = { name: target, target: parsed, limits: options.limits, runtime };
     this.#streams = new ConnectionSlot(slotOptions, () => this.#tls);
     this.#calls = new ConnectionSlot(slotOptions, () => this.#tls);
@@ -61,6 +63,26 @@ export class GrpcChannel implements RpcChannel {
 
   get connects(): number {
     return this.#streams.connects;
+  }
+
+  /** True if a new stream needs no handshake. @internal */
+  get isConnected(): boolean {
+    return this.#streams.state === 'ready';
+  }
+
+  /** The recent rate of large messages. @internal */
+  get bulkBytesPerSecond(): number {
+    return this.#context.bulk.bytesPerSecond(this.#runtime.clock.nowMs());
+  }
+
+  /** Opens the connection for streams before the first stream needs it. @internal */
+  connect(): void {
+    this.#streams.connect();
+  }
+
+  /** Asks the open streams to continue on another channel. @internal */
+  giveUpStreams(): void {
+    this.#streams.giveUp();
   }
 
   openStream(path: string, listener: StreamListener, options: CallOptions = {}): ClientStream {

@@ -13,6 +13,7 @@ import {
 } from '../transport.js';
 import { FrameReader } from './frame-reader.js';
 import { FrameWriter, type WriteListener } from './frame-writer.js';
+import type { BulkMeter } from './http2/bulk-meter.js';
 import { ErrorCode } from './http2/frames.js';
 import type { Headers } from './http2/hpack.js';
 import type { Http2Stream } from './http2/stream.js';
@@ -26,6 +27,7 @@ export interface ClientStreamContext {
   readonly scheme: 'http' | 'https';
   readonly limits: TransportLimits;
   readonly runtime: Runtime;
+  readonly bulk: BulkMeter;
 }
 
 /** The client side of one stream: waiting for a session, open, or ended. */
@@ -96,6 +98,7 @@ export class GrpcClientStream implements ClientStream {
       return true;
     }
     this.#session?.sent();
+    this.#context.bulk.count(size);
     const hasCapacity = this.#writer.send(message);
     this.#http2?.wake();
     return hasCapacity;
@@ -141,6 +144,7 @@ export class GrpcClientStream implements ClientStream {
       {
         onMessage: (message) => {
           session.heard();
+          this.#context.bulk.count(message.length);
           this.#guard(() => this.#listener.onMessage(message));
         },
         onReadEnd: (truncated) => this.#abort(this.#endStatus(truncated)),
@@ -153,6 +157,7 @@ export class GrpcClientStream implements ClientStream {
       onHeaders: (headers, isLast) => this.#onHeaders(headers, isLast),
       onData: (chunk) => reader.push(chunk),
       onRemoteEnd: () => reader.end(),
+      onMoveRequested: () => this.#guard(() => this.#listener.onMoveRequested?.()),
       onClose: (code) => this.#onClose(code),
     };
     http2.source = this.#writer;

@@ -27,6 +27,10 @@ export class ConnectionSlot {
   #backoffUntilMs = Number.NEGATIVE_INFINITY;
   #lastError: ConnectionError | undefined;
   #closed = false;
+  /** Sessions whose streams are asked to move as soon as a new session is ready for them. */
+  readonly #moving = new Set<ClientSession>();
+  /** True from `giveUp` until the next use. */
+  #isGivenUp = false;
   #onEmpty: (() => void) | undefined;
 
   constructor(options: Omit<SessionOptions, 'tls'>, tls: () => ClientTlsContext | undefined) {
@@ -48,6 +52,7 @@ export class ConnectionSlot {
 
   /** Gives `stream` a session, now or once connected, or fails it asynchronously. */
   start(stream: GrpcClientStream): void {
+    this.#isGivenUp = false;
     const state = this.state;
     if (state === 'closed' || state === 'backoff') {
       this.#failLater(stream, state);
@@ -56,6 +61,25 @@ export class ConnectionSlot {
     if (state === 'ready' && this.#tryOpen(stream)) return;
     this.#waiting.push(stream);
     if (this.#current === undefined || this.#current.state !== 'connecting') this.#connect();
+  }
+
+  /** Connects before the first stream needs it. */
+  connect(): void {
+    this.#isGivenUp = false;
+    if (this.state === 'idle') this.#connect();
+  }
+
+  /** Asks all streams to continue elsewhere, and ends each connection when its streams are done. */
+  giveUp(): void {
+    this.#isGivenUp = true;
+    this.#moving.clear();
+    for (const session of [...this.#sessions]) {
+      // A session that is still connecting is given up when it is ready.
+      if (!session.wasReady) continue;
+      if (this.#current === session) this.#current = undefined;
+      session.close();
+      session.requestMove();
+    }
   }
 
   resetBackoff(): void {
@@ -118,7 +142,7 @@ export class ConnectionSlot {
       { ...this.#options, tls: this.#tls() },
       {
         onReady: () => this.#onReady(session),
-        onDraining: () => this.#onDraining(session),
+        onDraining: (mustMove) => this.#onDraining(session, mustMove),
         onClosed: (error) => this.#onClosed(session, error),
       },
     );
@@ -139,15 +163,24 @@ export class ConnectionSlot {
       if (this.#current !== session || !this.#tryOpen(stream)) this.#waiting.push(stream);
     }
     if (this.#waiting.length > 0) this.#connect();
+    else if (this.#isGivenUp) this.giveUp();
     else if (this.#closed) session.close();
+    const moving = [...this.#moving];
+    this.#moving.clear();
+    for (const old of moving) old.requestMove();
   }
 
-  #onDraining(session: ClientSession): void {
+  /** Streams move only after the new handshake, so that heartbeats have no gap. */
+  #onDraining(session: ClientSession, mustMove: boolean): void {
     if (this.#current === session) this.#current = undefined;
+    if (!mustMove || this.#closed) return;
+    this.#moving.add(session);
+    this.connect();
   }
 
   #onClosed(session: ClientSession, error: ConnectionError | undefined): void {
     this.#sessions.delete(session);
+    this.#moving.delete(session);
     if (this.#current === session) this.#current = undefined;
     if (session.wasReady) {
       this.#lastError = error;

@@ -6,9 +6,11 @@ import type { Runtime, Timer } from '../../common/runtime.js';
 import type { TlsMaterial } from '../tls/material.js';
 import { identityOf, TlsPeer } from '../tls/peer.js';
 import type { PeerIdentity, ServerOptions } from '../transport.js';
+import { BulkMeter } from './http2/bulk-meter.js';
 import { Http2Connection } from './http2/connection.js';
 import { ErrorCode } from './http2/frames.js';
 import type { Headers } from './http2/hpack.js';
+import { WindowBudget } from './http2/receive-window.js';
 import type { Http2Stream } from './http2/stream.js';
 import { threadStreamBudget } from './http2/stream-budget.js';
 import { type ConnectionMemory, InboundMemory } from './inbound-memory.js';
@@ -33,12 +35,35 @@ export const INBOUND_MEMORY_BYTES = 1024 * 1024 * 1024;
  */
 const OUTBOUND_SHARE = 2;
 
+/** A paused stream holds up to a window, so grown windows may take this part of the memory. */
+const WINDOWS_SHARE = 1 / 8;
+
+/** A connection with fewer bytes of large messages in a second is not worth a move. */
+export const BULK_BYTES_PER_SECOND = 64 * 1_024;
+
+/** The connections of a server in one thread. @internal */
+export interface ServerTraffic {
+  /** The number of open sockets, including those whose handshake is not finished. */
+  readonly sockets: number;
+  /** The connections with bulk traffic that were not asked to move yet. */
+  readonly bulk: readonly BulkConnection[];
+}
+
+/** @internal */
+export interface BulkConnection {
+  readonly address: string;
+  readonly bytesPerSecond: number;
+  /** True if the peer does not move by itself, so that a move makes it repeat its requests. */
+  readonly costsRetry: boolean;
+}
+
 export interface Connection {
   readonly http2: Http2Connection;
   readonly identity: PeerIdentity;
   readonly tlsPeer?: TlsPeer | undefined;
   readonly memory: ConnectionMemory;
   readonly output: ConnectionOutput;
+  readonly bulk: BulkMeter;
   greeted: boolean;
 }
 
@@ -63,6 +88,7 @@ export class ServerConnections {
   readonly #refusals: RefusalLog;
   readonly #memory: InboundMemory;
   readonly #output: OutboundMemory;
+  readonly #windows: WindowBudget | undefined;
   /** A handshake uses the material that was current when its socket was accepted. */
   readonly #acceptedWith = new WeakMap<Socket, TlsMaterial | undefined>();
   #material: TlsMaterial | undefined;
@@ -79,6 +105,7 @@ export class ServerConnections {
     const memoryBytes = inboundMemoryBytes ?? INBOUND_MEMORY_BYTES;
     this.#memory = new InboundMemory(memoryBytes, runtime, logger);
     this.#output = new OutboundMemory(OUTBOUND_SHARE * memoryBytes, runtime.clock, logger);
+    this.#windows = limits.growsWindow ? new WindowBudget(WINDOWS_SHARE * memoryBytes) : undefined;
     this.#runtime = runtime;
     this.#logger = logger;
     this.#refusals = new RefusalLog(logger, runtime.clock);
@@ -104,6 +131,29 @@ export class ServerConnections {
   renew(material: TlsMaterial): void {
     this.#material = material;
     for (const connection of this.#connections) this.#endIfRevoked(connection);
+  }
+
+  get socketCount(): number {
+    return this.#sockets.size;
+  }
+
+  get traffic(): ServerTraffic {
+    const nowMs = this.#runtime.clock.nowMs();
+    const bulk: BulkConnection[] = [];
+    for (const { http2, identity, bulk: meter } of this.#connections) {
+      const bytesPerSecond = meter.bytesPerSecond(nowMs);
+      if (bytesPerSecond < BULK_BYTES_PER_SECOND || http2.hasAskedToMove) continue;
+      const costsRetry = !http2.peerMovesStreams;
+      bulk.push({ address: identity.remoteAddress, bytesPerSecond, costsRetry });
+    }
+    return { sockets: this.#sockets.size, bulk };
+  }
+
+  /** Asks the peer at `address` to connect again, or all peers if there is no address. */
+  requestMove(address?: string): void {
+    for (const { http2, identity } of this.#connections) {
+      if (address === undefined || address === identity.remoteAddress) http2.requestMove();
+    }
   }
 
   /** GOAWAY to every peer: open streams may finish. */
@@ -170,6 +220,7 @@ export class ServerConnections {
       isServer: true,
       runtime: this.#runtime,
       windowBytes: limits.flowControlWindowBytes,
+      windowBudget: this.#windows,
       headerListBytesMax: limits.maxHeaderListBytes,
       closeTimeoutMs: this.#times.keepaliveTimeoutMs,
       streamBudget: threadStreamBudget(),
@@ -195,6 +246,7 @@ export class ServerConnections {
       tlsPeer,
       memory: this.#memory.connect(address),
       output: this.#output.connect(address),
+      bulk: new BulkMeter(this.#runtime.clock.nowMs()),
       greeted: false,
     };
     this.#watch(socket, connection);

@@ -12,6 +12,7 @@ import {
 } from '../transport.js';
 import { FrameReader } from './frame-reader.js';
 import { FrameWriter, type WriteListener } from './frame-writer.js';
+import type { BulkMeter } from './http2/bulk-meter.js';
 import { ErrorCode } from './http2/frames.js';
 import type { Http2Stream } from './http2/stream.js';
 import type { ConnectionMemory } from './inbound-memory.js';
@@ -29,6 +30,7 @@ export interface ExchangeContext {
   readonly memory: ConnectionMemory;
   readonly output: ConnectionOutput;
   readonly pool: MessagePool;
+  readonly bulk: BulkMeter;
   /** The caller's deadline, milliseconds from now. */
   readonly timeoutMs: number | undefined;
 }
@@ -39,6 +41,7 @@ export interface ExchangeListener {
   /** The peer, the deadline or a failure ended the exchange. Never called after `end`. */
   onEnd(status: RpcStatus): void;
   onDrain(): void;
+  onMoveRequested(): void;
 }
 
 const ACCEPTED_ENCODINGS = { 'grpc-accept-encoding': 'identity' } as const;
@@ -82,6 +85,7 @@ export class ServerExchange implements OutboundStream {
     http2.listener = {
       onData: (chunk) => this.#reader?.push(chunk),
       onRemoteEnd: () => this.#reader?.end(),
+      onMoveRequested: () => this.#guard((listener) => listener.onMoveRequested()),
       onClose: (code) => this.#onClose(code),
     };
     if (context.timeoutMs !== undefined) {
@@ -114,7 +118,10 @@ export class ServerExchange implements OutboundStream {
         stock: this.context.pool.stock,
       },
       {
-        onMessage: (message) => this.#guard((to) => to.onMessage(message)),
+        onMessage: (message) => {
+          this.context.bulk.count(message.length);
+          this.#guard((to) => to.onMessage(message));
+        },
         onReadEnd: (truncated) => this.#onReadEnd(truncated),
         onReadFailure: (status) => this.#failLocally(status),
       },
@@ -128,6 +135,7 @@ export class ServerExchange implements OutboundStream {
     if (size <= limit) {
       if (!this.#responded) this.#http2.respond(RESPONSE_HEADERS);
       this.#responded = true;
+      this.context.bulk.count(size);
       const hasCapacity = this.#writer.send(message);
       this.#http2.wake();
       this.#count();

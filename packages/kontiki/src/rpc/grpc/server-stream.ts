@@ -83,6 +83,7 @@ export function serveStream(exchange: ServerExchange, handler: StreamHandler): v
       onHalfClose: () => listener.onHalfClose?.(),
       onEnd: (status) => listener.onEnd(status),
       onDrain: () => listener.onDrain?.(),
+      onMoveRequested: () => listener.onMoveRequested?.(),
     },
     stream.isPaused,
     listener,

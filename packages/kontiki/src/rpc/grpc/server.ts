@@ -18,7 +18,7 @@ import {
 import { unaryListener } from '../unary.js';
 import type { Headers } from './http2/hpack.js';
 import type { Http2Stream } from './http2/stream.js';
-import { type Connection, ServerConnections } from './server-connections.js';
+import { type Connection, ServerConnections, type ServerTraffic } from './server-connections.js';
 import { ServerExchange } from './server-exchange.js';
 import { serveStream } from './server-stream.js';
 import { localStatus } from './status.js';
@@ -109,6 +109,31 @@ export class GrpcServer implements RpcServer {
     await this.#opening;
   }
 
+  /** @internal */
+  get socketCount(): number {
+    return this.#connections.socketCount;
+  }
+
+  /** @internal */
+  get traffic(): ServerTraffic {
+    return this.#connections.traffic;
+  }
+
+  /** Asks the peer at `address` to connect again, or all peers. @internal */
+  requestMove(address?: string): void {
+    this.#connections.requestMove(address);
+  }
+
+  /** Changes `connectionsMax`. @internal */
+  limitConnections(connectionsMax: number): void {
+    this.#server.maxConnections = connectionsMax;
+  }
+
+  /** Closes the listening socket, and keeps the open connections. @internal */
+  stopAccepting(): void {
+    if (this.#server.listening) this.#server.close();
+  }
+
   /** Serves a connection that was accepted elsewhere and has not been read from. */
   adopt(socket: Socket): void {
     // A socket from another thread is not reading yet.
@@ -165,7 +190,7 @@ export class GrpcServer implements RpcServer {
     } catch (error) {
       malformed = messageOf(error);
     }
-    const { identity, memory, output } = connection;
+    const { identity, memory, output, bulk } = connection;
     const exchange = new ServerExchange(http2, {
       limits: this.#options.limits,
       runtime: this.#runtime,
@@ -175,6 +200,7 @@ export class GrpcServer implements RpcServer {
       peer: identity,
       memory,
       output,
+      bulk,
       pool: this.#pool,
       timeoutMs,
     });

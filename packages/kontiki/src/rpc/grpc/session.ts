@@ -7,7 +7,8 @@ import { TlsPeer } from '../tls/peer.js';
 import type { TransportLimits } from '../transport.js';
 import { ConnectionError } from './errors.js';
 import { Http2Connection } from './http2/connection.js';
-import { ErrorCode } from './http2/frames.js';
+import { ErrorCode, MOVE_TEXT } from './http2/frames.js';
+import { WINDOW_BYTES_MAX, WindowBudget } from './http2/receive-window.js';
 import type { Http2Stream } from './http2/stream.js';
 import { Keepalive, keepaliveTimes } from './keepalive.js';
 import type { Target } from './target.js';
@@ -45,8 +46,11 @@ export interface SessionOptions {
 export interface SessionListener {
   /** TCP and TLS are established and the peer's SETTINGS have arrived. */
   onReady(): void;
-  /** The peer sent GOAWAY: open streams may finish, new ones need another session. */
-  onDraining(): void;
+  /**
+   * The peer sent GOAWAY: open streams may finish, new ones need another session. With `mustMove`,
+   * the peer keeps running and wants the open streams to continue on that other session.
+   */
+  onDraining(mustMove: boolean): void;
   /** The socket is closed. `error` is undefined after a graceful close. Called exactly once. */
   onClosed(error: ConnectionError | undefined): void;
 }
@@ -142,6 +146,11 @@ export class ClientSession {
     this.#http2.close();
   }
 
+  /** Asks the listeners of the open streams to continue on new streams. */
+  requestMove(): void {
+    this.#http2?.requestMove();
+  }
+
   endIfRevoked(current: ClientTlsContext | undefined): void {
     const revocation = current && this.#tlsPeer?.revocationBy(current.material);
     if (revocation === undefined || !this.#wasReady) return;
@@ -198,6 +207,7 @@ export class ClientSession {
       isServer: false,
       runtime,
       windowBytes: limits.flowControlWindowBytes,
+      windowBudget: limits.growsWindow ? new WindowBudget(2 * WINDOW_BYTES_MAX) : undefined,
       headerListBytesMax: limits.maxHeaderListBytes,
       closeTimeoutMs: times.keepaliveTimeoutMs,
     };
@@ -252,7 +262,7 @@ export class ClientSession {
     if (this.#state === 'connecting') this.destroy(`peer closed the connection: GOAWAY${text}`);
     if (this.#state !== 'ready') return;
     this.#state = 'draining';
-    this.#listener.onDraining();
+    this.#listener.onDraining(debugText === MOVE_TEXT && (this.#http2?.streamCount ?? 0) > 0);
   }
 
   #fail(thrown: unknown): void {

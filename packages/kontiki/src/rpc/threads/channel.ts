@@ -18,7 +18,6 @@ import type {
 import { UnaryCallListener } from '../unary.js';
 import { closedStream, ThreadClientStream } from './client-stream.js';
 import { FromThread, type FromThreadRecord, ToThread } from './protocol.js';
-import type { ThreadGroup } from './thread-group.js';
 import type { ThreadEnd, ThreadLink } from './thread-link.js';
 
 /** The thread that holds a channel's connections, and the channel's id there. */
@@ -27,23 +26,30 @@ interface Placement {
   readonly id: number;
 }
 
+/** Where a channel finds its thread. */
+export interface ThreadSource {
+  readonly isClosed: boolean;
+  leastLoaded(isBulk: boolean): ThreadLink;
+}
+
 /** A channel whose connections live in an event-loop thread, which is assigned on first use. */
 export class ThreadChannel implements RpcChannel, ThreadEnd {
   readonly target: string;
   readonly isBulk: boolean;
-  readonly #group: ThreadGroup;
+  readonly #group: ThreadSource;
   readonly #runtime: Runtime;
   #options: ChannelOptions;
   #placement: Placement | undefined;
   #state: ChannelState = 'idle';
   #connects = 0;
+  #bulkBytesPerSecond = 0;
   #isClosed = false;
   readonly #onGone: (() => void)[] = [];
 
   /**
    * Throws InvalidArgumentError for a bad target, TlsConfigurationError for an unusable TLS slot.
    */
-  constructor(target: string, options: ChannelOptions, group: ThreadGroup, runtime: Runtime) {
+  constructor(target: string, options: ChannelOptions, group: ThreadSource, runtime: Runtime) {
     parseTarget(target);
     const tls = options.tls && loadTls(options.tls, 'client').options;
     this.target = target;
@@ -60,6 +66,26 @@ export class ThreadChannel implements RpcChannel, ThreadEnd {
 
   get connects(): number {
     return this.#connects;
+  }
+
+  get isConnected(): boolean {
+    return this.state === 'ready';
+  }
+
+  /** The rate of large messages, as the thread last reported it (`ThreadLink.requestLoad`). */
+  get bulkBytesPerSecond(): number {
+    return this.#bulkBytesPerSecond;
+  }
+
+  /** Opens the connection for streams before the first stream needs it. */
+  connect(): void {
+    const { link, id } = this.#attach();
+    link.outbox.add([ToThread.CONNECT, id]);
+  }
+
+  /** Asks the open streams to continue on another channel. */
+  giveUpStreams(): void {
+    this.#placement?.link.outbox.add([ToThread.GIVE_UP_STREAMS, this.#placement.id]);
   }
 
   openStream(path: string, listener: StreamListener, options: CallOptions = {}): ClientStream {
@@ -102,6 +128,7 @@ export class ThreadChannel implements RpcChannel, ThreadEnd {
       if (record[2] === 'ready' && this.#state !== 'ready') this.#connects++;
       this.#state = record[2];
     }
+    if (record[0] === FromThread.CHANNEL_TRAFFIC) this.#bulkBytesPerSecond = record[2];
     if (record[0] !== FromThread.CHANNEL_CLOSED || this.#placement === undefined) return;
     this.#placement.link.removeOwner(this.#placement.id);
     this.#leave();

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import type { ServerTraffic } from '../grpc/server-connections.js';
 import type {
   ChannelOptions,
   ChannelState,
@@ -57,6 +58,17 @@ export const ToThread = {
   GIVE_BACK: 24,
   /** A lent buffer of this size was left to the garbage collector. */
   WRITE_OFF: 25,
+  /** The thread replies with the traffic of each channel and server, and then with LOAD. */
+  REPORT_LOAD: 26,
+  /** A channel opens its connection for streams. */
+  CONNECT: 27,
+  /** A channel asks its streams to continue on another channel. */
+  GIVE_UP_STREAMS: 28,
+  /** A server asks the peer at an address to connect again. */
+  REQUEST_MOVE: 29,
+  /** A server stops accepting, asks all peers to connect again, and closes when they have left. */
+  RETIRE_SERVER: 30,
+  LIMIT_CONNECTIONS: 31,
 } as const;
 
 export const FromThread = {
@@ -80,6 +92,12 @@ export const FromThread = {
   INPUT_READ: 14,
   /** A connection that arrived through ADOPT was closed. */
   CONNECTION_CLOSED: 15,
+  /** See `StreamListener.onMoveRequested`. */
+  MOVE_REQUESTED: 16,
+  CHANNEL_TRAFFIC: 17,
+  SERVER_TRAFFIC: 18,
+  /** The part of the time since the last report in which the thread did not wait. */
+  LOAD: 19,
 } as const;
 
 /** Bytes that are copied into the batch or are in shared memory already, or a slab. */
@@ -139,6 +157,12 @@ export type ToThreadRecord =
   | readonly [op: To['LEND_MESSAGES'], stream: number]
   | readonly [op: To['GIVE_BACK'], memory: ArrayBufferLike]
   | readonly [op: To['WRITE_OFF'], capacity: number]
+  | readonly [op: To['REPORT_LOAD']]
+  | readonly [op: To['CONNECT'], channel: number]
+  | readonly [op: To['GIVE_UP_STREAMS'], channel: number]
+  | readonly [op: To['REQUEST_MOVE'], server: number, address: string]
+  | readonly [op: To['RETIRE_SERVER'], server: number]
+  | readonly [op: To['LIMIT_CONNECTIONS'], server: number, connectionsMax: number]
   | readonly [op: To['ADOPT'], server: number, socket: Socket, address: string];
 
 /** The properties of an incoming stream. */
@@ -164,7 +188,17 @@ export type FromThreadRecord =
   | readonly [op: From['SERVER_CLOSED'], server: number]
   | readonly [op: From['INPUT_READ']]
   | readonly [op: From['CONNECTION_CLOSED'], server: number, address: string]
-  | readonly [op: From['LOG'], level: string, message: string, fields: PackedFields | undefined];
+  | readonly [op: From['MOVE_REQUESTED'], stream: number]
+  | readonly [op: From['CHANNEL_TRAFFIC'], channel: number, bytesPerSecond: number]
+  | readonly [op: From['SERVER_TRAFFIC'], server: number, traffic: ServerTraffic]
+  | readonly [op: From['LOAD'], busy: number]
+  | readonly [
+      op: From['LOG'],
+      server: number,
+      level: string,
+      message: string,
+      fields: PackedFields | undefined,
+    ];
 
 /** Fields of a log line; errors are packed. */
 export type PackedFields = Readonly<Record<string, unknown>>;

@@ -1,4 +1,5 @@
-import { AssertionFailedError, InvalidArgumentError } from '../../common/errors.js';
+import type { Socket } from 'node:net';
+import { InvalidArgumentError, messageOf } from '../../common/errors.js';
 import type { Logger } from '../../common/logger.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
 import type { ConnectionError } from '../grpc/errors.js';
@@ -7,11 +8,9 @@ import { MethodTable } from '../method-table.js';
 import { loadRenewedServerTls } from '../tls/contexts.js';
 import { loadTls } from '../tls/material.js';
 import type { RpcServer, ServerOptions, ServiceDefinition, TlsOptions } from '../transport.js';
-import { unaryListener } from '../unary.js';
 import { type Accepting, assertPortIsFree } from './accepting.js';
 import { Acceptor } from './acceptor.js';
-import type { FromThread, FromThreadRecord } from './protocol.js';
-import { ThreadServerStream } from './server-stream.js';
+import { leastConnected } from './connection-tally.js';
 import type { ThreadGroup } from './thread-group.js';
 import type { ThreadLink } from './thread-link.js';
 import { ThreadListener } from './thread-listener.js';
@@ -19,8 +18,6 @@ import { ThreadListener } from './thread-listener.js';
 /** The delay before another thread replaces a dead listener; doubles after each failure. */
 const FIRST_PAUSE_MS = 100;
 const LONGEST_PAUSE_MS = 10_000;
-
-type Accepted = Extract<FromThreadRecord, readonly [typeof FromThread.ACCEPTED, ...unknown[]]>;
 
 /**
  * A server whose connections live in event-loop threads; `Accepting` determines how they get there.
@@ -66,7 +63,7 @@ export class ThreadServer implements RpcServer {
   addService(service: ServiceDefinition): void {
     this.#methods.add(service);
     this.#services.push(service);
-    for (const listener of this.#listeners) addMethods(listener, service);
+    for (const listener of this.#listeners) listener.addService(service);
   }
 
   listen(): Promise<void> {
@@ -100,12 +97,8 @@ export class ThreadServer implements RpcServer {
   }
 
   async #openAcceptor(): Promise<void> {
-    const acceptor = new Acceptor(
-      this.#options,
-      this.#listeners,
-      this.#runtime.clock,
-      this.#logger,
-    );
+    const place = (socket: Socket, address: string) => this.#handOver(socket, address);
+    const acceptor = new Acceptor(this.#options, place, this.#runtime.clock, this.#logger);
     this.#acceptor = acceptor;
     const address = await acceptor.listen();
     this.#address = address;
@@ -116,6 +109,22 @@ export class ThreadServer implements RpcServer {
     } catch (error) {
       acceptor.close();
       throw error;
+    }
+  }
+
+  /** Returns the reason if the socket was not handed over. */
+  #handOver(socket: Socket, address: string): string | undefined {
+    const listeners = [...this.#listeners].filter(({ isAlive }) => isAlive);
+    if (listeners.length === 0) return 'no event-loop thread runs';
+    const { connectionsMax = Number.POSITIVE_INFINITY } = this.#options;
+    const withCapacity = listeners.filter(({ connections }) => connections.count < connectionsMax);
+    const listener = leastConnected(withCapacity);
+    if (listener === undefined) return `each thread has ${connectionsMax} connections already`;
+    try {
+      listener.adopt(socket, address);
+      return undefined;
+    } catch (error) {
+      return `no event-loop thread could accept it: ${messageOf(error)}`;
     }
   }
 
@@ -144,12 +153,14 @@ export class ThreadServer implements RpcServer {
 
   async #listenIn(link: ThreadLink, port: number) {
     const listener: ThreadListener = new ThreadListener(link, this.#options, {
-      onAccepted: (record) => this.#onAccepted(link, listener, record),
+      methods: this.#methods,
+      timers: this.#runtime.timers,
+      logger: this.#logger,
       onClosed: () => this.#listeners.delete(listener),
       onLost: (error) => this.#onLost(listener, error),
     });
     this.#listeners.add(listener);
-    for (const service of this.#services) addMethods(listener, service);
+    for (const service of this.#services) listener.addService(service);
     try {
       const descriptor = [...this.#listeners]
         .map((other) => other.descriptor)
@@ -160,23 +171,6 @@ export class ThreadServer implements RpcServer {
       this.#listeners.delete(listener);
       throw new ListenError(this.#options.host, port, error);
     }
-  }
-
-  #onAccepted(link: ThreadLink, listener: ThreadListener, [, id, , accepted]: Accepted): void {
-    const { timers } = this.#runtime;
-    const { limits } = this.#options;
-    const stream = new ThreadServerStream(
-      { link, limits, timers, logger: this.#logger },
-      id,
-      accepted,
-    );
-    const { path, timeoutMs } = accepted;
-    const unary = this.#methods.unary(path);
-    const handler = this.#methods.stream(path);
-    listener.connections.use(accepted.peer.remoteAddress, handler === undefined);
-    if (handler !== undefined) stream.start(handler);
-    else if (unary !== undefined) stream.start((own) => unaryListener(own, timeoutMs, unary));
-    else throw new AssertionFailedError(`a thread accepted ${path}, which is not served`);
   }
 
   /** The thread died with its connections: peers connect again as soon as another one listens. */
@@ -210,9 +204,4 @@ export class ThreadServer implements RpcServer {
       this.#replace(port, Math.min(2 * pauseMs, LONGEST_PAUSE_MS));
     }
   }
-}
-
-function addMethods(listener: ThreadListener, { streams = {}, unary = {} }: ServiceDefinition) {
-  listener.addMethods(Object.keys(streams), false);
-  listener.addMethods(Object.keys(unary), true);
 }

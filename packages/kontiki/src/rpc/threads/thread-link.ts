@@ -44,6 +44,8 @@ export const createWorker: CreateThread = (name, workerData) =>
 export interface ThreadEnd {
   /** Of a channel: see `ChannelOptions`. */
   readonly isBulk?: boolean;
+  /** Of a server: where its log lines go. Default: the logger of the thread. */
+  readonly logger?: Logger;
   receive(record: FromThreadRecord, messages: PacketReader): void;
   /** The thread has exited, and all its sockets are gone. */
   onThreadLost(error: ConnectionError): void;
@@ -56,6 +58,8 @@ export interface ThreadLinkOptions {
   readonly slabs: SlabPool;
   readonly standInMs: number;
   readonly createThread: CreateThread;
+  /** Called if the thread ends without `stop`. Default: an error in the log. */
+  readonly onFailure?: (error: ConnectionError) => void;
 }
 
 /** Messages up to this size are copied into a batch; the parts of larger ones go into slabs. */
@@ -71,6 +75,9 @@ const ABORT_LIMIT_MS = 100;
  * loop.
  */
 const RESTART_PAUSE_MS = 1_000;
+
+/** The weight of a thread's latest report in its `busy`. */
+const SMOOTHING = 0.4;
 
 /** One event-loop thread as the main thread sees it. */
 export class ThreadLink implements Guarded {
@@ -95,6 +102,8 @@ export class ThreadLink implements Guarded {
   #nextStream = 2;
   #nextOwner = 1;
   #isStopping = false;
+  #busy: number | undefined;
+  #unansweredReports = 0;
   /** Set when the thread is gone. */
   #loss: ConnectionError | undefined;
 
@@ -136,6 +145,20 @@ export class ThreadLink implements Guarded {
   /** The number of bulk channels among them. */
   get bulkLoad(): number {
     return [...this.#owners.values()].filter(({ isBulk }) => isBulk === true).length;
+  }
+
+  /**
+   * The part of the time in which the thread did not wait, over its last few reports. Undefined
+   * before its first report. A thread that is several reports behind counts as fully busy.
+   */
+  get busy(): number | undefined {
+    return this.#busy !== undefined && this.#unansweredReports > 2 ? 1 : this.#busy;
+  }
+
+  /** Has the thread report `busy`, and the traffic of its channels and servers. */
+  requestLoad(): void {
+    this.#unansweredReports++;
+    this.outbox.add([ToThread.REPORT_LOAD]);
   }
 
   /** The id of a new channel or server. */
@@ -243,6 +266,12 @@ export class ThreadLink implements Guarded {
         case FromThread.INPUT_READ:
           this.#afterInput.shift()?.();
           break;
+        case FromThread.LOAD:
+          this.#unansweredReports--;
+          // The first report covers the thread's startup.
+          this.#busy =
+            this.#busy === undefined ? 0 : this.#busy + SMOOTHING * (record[1] - this.#busy);
+          break;
         case FromThread.LOG:
           this.#log(record);
           break;
@@ -252,6 +281,7 @@ export class ThreadLink implements Guarded {
         case FromThread.MESSAGES:
         case FromThread.WRITTEN:
         case FromThread.HALF_CLOSED:
+        case FromThread.MOVE_REQUESTED:
         case FromThread.ENDED:
           this.#toStream(record, messages);
           break;
@@ -286,20 +316,22 @@ export class ThreadLink implements Guarded {
   }
 
   #log(record: Extract<FromThreadRecord, readonly [typeof FromThread.LOG, ...unknown[]]>): void {
-    const [, level, message, packed] = record;
+    const [, server, level, message, packed] = record;
+    const logger = this.#owners.get(server)?.logger ?? this.#options.logger;
     const { error, ...fields } = (packed ?? {}) as { error?: Parameters<typeof unpackError>[0] };
     const rest = error === undefined ? fields : { ...fields, error: unpackError(error) };
-    this.#options.logger.log(level as LogLevel, message, packed === undefined ? undefined : rest);
+    logger.log(level as LogLevel, message, packed === undefined ? undefined : rest);
   }
 
   #onExit(failure: Error | undefined): void {
     unguard(this);
-    const { name, logger } = this.#options;
+    const { name, logger, onFailure } = this.#options;
     const reason = failure === undefined ? '' : `: ${failure.message}`;
     const cause = failure === undefined ? undefined : { cause: failure };
     const error = new ConnectionError(`${name} ended${reason}`, cause);
     this.#loss = error;
-    if (!this.#isStopping) logger.log('error', error.message, { error });
+    const report = onFailure ?? (() => logger.log('error', error.message, { error }));
+    if (!this.#isStopping) report(error);
     for (const [id, count] of this.#leases) {
       for (let i = 0; i < count; i++) this.#options.slabs.release(id);
     }

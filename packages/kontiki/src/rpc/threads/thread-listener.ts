@@ -1,21 +1,35 @@
 import type { Socket } from 'node:net';
+import { AssertionFailedError } from '../../common/errors.js';
+import type { Logger } from '../../common/logger.js';
+import type { Timers } from '../../common/runtime.js';
 import type { ConnectionError } from '../grpc/errors.js';
-import type { ServerOptions, TlsOptions } from '../transport.js';
+import type { ServerTraffic } from '../grpc/server-connections.js';
+import type { MethodTable } from '../method-table.js';
+import type {
+  ServerOptions,
+  ServiceDefinition,
+  TlsOptions,
+  TransportLimits,
+} from '../transport.js';
+import { unaryListener } from '../unary.js';
 import { ConnectionTally } from './connection-tally.js';
 import { unpackError } from './packed-errors.js';
 import {
+  type AcceptedStream,
   FromThread,
   type FromThreadRecord,
   type Listening,
   type ListenOptions,
   ToThread,
 } from './protocol.js';
+import { ThreadServerStream } from './server-stream.js';
 import type { ThreadEnd, ThreadLink } from './thread-link.js';
 
-export interface ListenerEvents {
-  onAccepted(
-    record: Extract<FromThreadRecord, readonly [typeof FromThread.ACCEPTED, ...unknown[]]>,
-  ): void;
+/** The server that a listener is a part of. */
+export interface ListenerOwner {
+  readonly methods: MethodTable;
+  readonly timers: Timers;
+  readonly logger: Logger;
   /** All sockets are closed, as requested. */
   onClosed(): void;
   onLost(error: ConnectionError): void;
@@ -32,20 +46,32 @@ export class ThreadListener implements ThreadEnd {
   readonly connections = new ConnectionTally();
   readonly #link: ThreadLink;
   readonly #id: number;
-  readonly #events: ListenerEvents;
+  readonly #owner: ListenerOwner;
+  readonly #limits: TransportLimits;
+  #traffic: ServerTraffic = { sockets: 0, bulk: [] };
   #bound: { resolve(bound: Bound): void; reject(error: Error): void } | undefined;
   #listening: Listening | undefined;
   readonly #closed: Promise<void>;
   #notifyClosed: () => void = () => undefined;
 
-  constructor(link: ThreadLink, options: ServerOptions, events: ListenerEvents) {
+  constructor(link: ThreadLink, options: ServerOptions, owner: ListenerOwner) {
     this.#link = link;
-    this.#events = events;
+    this.#owner = owner;
+    this.#limits = options.limits;
     this.#id = link.addOwner(this);
     this.#closed = new Promise((resolve) => {
       this.#notifyClosed = resolve;
     });
     link.outbox.add([ToThread.SERVER, this.#id, options]);
+  }
+
+  get logger(): Logger {
+    return this.#owner.logger;
+  }
+
+  /** What the thread last reported (`ThreadLink.requestLoad`). */
+  get traffic(): ServerTraffic {
+    return this.#traffic;
   }
 
   get isAlive(): boolean {
@@ -57,11 +83,9 @@ export class ThreadListener implements ThreadEnd {
     return this.isAlive ? this.#listening?.descriptor : undefined;
   }
 
-  /**
-   * `areCalls`: the methods are unary, so their one message is used after the client half-closes.
-   */
-  addMethods(paths: readonly string[], areCalls: boolean): void {
-    this.#link.outbox.add([ToThread.METHODS, this.#id, paths, areCalls]);
+  addService({ streams = {}, unary = {} }: ServiceDefinition): void {
+    this.#link.outbox.add([ToThread.METHODS, this.#id, Object.keys(streams), false]);
+    this.#link.outbox.add([ToThread.METHODS, this.#id, Object.keys(unary), true]);
   }
 
   /** Rejects with the system's error. */
@@ -76,6 +100,22 @@ export class ThreadListener implements ThreadEnd {
   adopt(socket: Socket, address: string): void {
     this.#link.handOver(this.#id, socket, address);
     this.connections.add(address);
+    // The connection no longer belongs to this socket object.
+    socket.destroy();
+  }
+
+  /** Asks the peer at `address` to connect again. */
+  requestMove(address: string): void {
+    this.#link.outbox.add([ToThread.REQUEST_MOVE, this.#id, address]);
+  }
+
+  limitConnections(connectionsMax: number): void {
+    this.#link.outbox.add([ToThread.LIMIT_CONNECTIONS, this.#id, connectionsMax]);
+  }
+
+  /** Stops accepting, and closes once all peers have moved. No connection is ended by force. */
+  retire(): void {
+    this.#link.outbox.add([ToThread.RETIRE_SERVER, this.#id]);
   }
 
   updateTls(tls: TlsOptions): void {
@@ -90,7 +130,10 @@ export class ThreadListener implements ThreadEnd {
   receive(record: FromThreadRecord): void {
     switch (record[0]) {
       case FromThread.ACCEPTED:
-        this.#events.onAccepted(record);
+        this.#serve(record[1], record[3]);
+        break;
+      case FromThread.SERVER_TRAFFIC:
+        this.#traffic = record[2];
         break;
       case FromThread.CONNECTION_CLOSED:
         this.connections.remove(record[2]);
@@ -104,7 +147,7 @@ export class ThreadListener implements ThreadEnd {
         break;
       case FromThread.SERVER_CLOSED:
         this.#link.removeOwner(this.#id);
-        this.#events.onClosed();
+        this.#owner.onClosed();
         this.#notifyClosed();
         break;
       default:
@@ -113,7 +156,20 @@ export class ThreadListener implements ThreadEnd {
 
   onThreadLost(error: ConnectionError): void {
     this.#notifyClosed();
-    if (this.#listening !== undefined) this.#events.onLost(error);
+    if (this.#listening !== undefined) this.#owner.onLost(error);
     else this.#bound?.reject(error);
+  }
+
+  #serve(id: number, accepted: AcceptedStream): void {
+    const { methods, timers, logger } = this.#owner;
+    const origin = { link: this.#link, limits: this.#limits, timers, logger };
+    const stream = new ThreadServerStream(origin, id, accepted);
+    const { path, timeoutMs } = accepted;
+    const unary = methods.unary(path);
+    const handler = methods.stream(path);
+    this.connections.use(accepted.peer.remoteAddress, handler === undefined);
+    if (handler !== undefined) stream.start(handler);
+    else if (unary !== undefined) stream.start((own) => unaryListener(own, timeoutMs, unary));
+    else throw new AssertionFailedError(`a thread accepted ${path}, which is not served`);
   }
 }

@@ -105,6 +105,9 @@ export abstract class ThreadStream implements RpcStream, ThreadEnd {
       case FromThread.HALF_CLOSED:
         this.#take('half-close');
         break;
+      case FromThread.MOVE_REQUESTED:
+        this.#guard((listener) => listener.onMoveRequested?.());
+        break;
       case FromThread.ENDED:
         this.#onEnded(unpackStatus(record[2]));
         break;

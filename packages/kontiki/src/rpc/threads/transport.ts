@@ -9,12 +9,16 @@ import type {
   RpcTransport,
   ServerOptions,
 } from '../transport.js';
-import { type Accepting, bestAccepting } from './accepting.js';
+import { type Accepting, bestAccepting, canHandOver, canShareSockets } from './accepting.js';
 import { ThreadChannel } from './channel.js';
+import type { ElasticPool } from './elastic/elastic-pool.js';
+import { MovableChannel } from './elastic/movable-channel.js';
+import { MovableServer } from './elastic/movable-server.js';
+import type { MovableContext, PoolMember } from './elastic/pool-member.js';
 import { ThreadServer } from './server.js';
 import { SlabPool } from './slab-pool.js';
 import { ThreadGroup } from './thread-group.js';
-import { type CreateThread, createWorker } from './thread-link.js';
+import { type CreateThread, createWorker, type ThreadLink } from './thread-link.js';
 
 /** How long `close` waits for threads that still have sockets, milliseconds. */
 const CLOSE_LIMIT_MS = 5_000;
@@ -43,6 +47,22 @@ export interface ThreadedTransportOptions {
    * @internal
    */
   readonly createThread?: CreateThread;
+  /**
+   * The connections that follow the load, and the pool that they use. Their group must have no
+   * threads of its own.
+   *
+   * @internal
+   */
+  readonly elastic?: Elasticity | undefined;
+}
+
+/** @internal */
+export interface Elasticity {
+  readonly pool: ElasticPool;
+  readonly clients: boolean;
+  readonly servers: boolean;
+  /** See `MovableContext`. */
+  readonly pauseMsMax: number;
 }
 
 /**
@@ -57,10 +77,14 @@ export class ThreadedTransport implements RpcTransport {
   readonly #clients: ThreadGroup;
   readonly #servers: ThreadGroup;
   readonly #accepting: Accepting;
+  readonly #elastic: Elasticity | undefined;
+  /** The channels and servers of this transport that have joined the pool. */
+  readonly #members = new Set<PoolMember>();
 
   constructor(options: ThreadedTransportOptions) {
     this.#runtime = options.runtime ?? nodeRuntime();
     this.#logger = options.logger ?? NULL_LOGGER;
+    this.#elastic = options.elastic;
     this.#accepting =
       options.serverThreads > 1 ? (options.accepting ?? bestAccepting()) : 'oneThread';
     const common = {
@@ -79,19 +103,53 @@ export class ThreadedTransport implements RpcTransport {
    * Throws InvalidArgumentError for a bad target, TlsConfigurationError for an unusable TLS slot.
    */
   createChannel(target: string, options: ChannelOptions): RpcChannel {
-    if (this.#clients.size === 0) return this.#inline.createChannel(target, options);
-    return new ThreadChannel(target, options, this.#clients, this.#runtime);
+    if (this.#clients.size > 0) {
+      return new ThreadChannel(target, options, this.#clients, this.#runtime);
+    }
+    const inline = this.#inline.createChannel(target, options);
+    if (this.#elastic?.clients !== true) return inline;
+    return new MovableChannel(inline, options, this.#contextIn(this.#elastic));
   }
 
   /** Throws TlsConfigurationError for an unusable TLS slot. */
   createServer(options: ServerOptions): RpcServer {
-    if (this.#servers.size === 0) return this.#inline.createServer(options);
-    return new ThreadServer(options, this.#servers, this.#accepting, this.#runtime, this.#logger);
+    if (this.#servers.size > 0) {
+      return new ThreadServer(options, this.#servers, this.#accepting, this.#runtime, this.#logger);
+    }
+    const inline = this.#inline.createServer(options);
+    if (this.#elastic?.servers !== true || !(canHandOver() || canShareSockets())) return inline;
+    const accepting = canHandOver() ? 'handOver' : 'sharedSocket';
+    return new MovableServer(inline, options, this.#contextIn(this.#elastic), accepting);
+  }
+
+  #contextIn({ pool, pauseMsMax }: Elasticity): MovableContext {
+    const join = (member: PoolMember): void => {
+      this.#members.add(member);
+      pool.join(member);
+    };
+    const leave = (member: PoolMember): void => {
+      this.#members.delete(member);
+      pool.leave(member);
+    };
+    return { pool, pauseMsMax, join, leave, runtime: pool.runtime, logger: this.#logger };
+  }
+
+  /** The threads of the pool in which this transport has connections. */
+  #pooledLinks(): Iterable<ThreadLink> {
+    if ((this.#elastic?.pool.threadCount ?? 0) === 0) return [];
+    const links = [...this.#members].flatMap(({ threads }) => threads);
+    return new Set(links.filter(({ isGone }) => !isGone));
+  }
+
+  /** The I/O threads that run now, including all of a shared pool. @internal */
+  get threadCount(): number {
+    const own = this.#clients.running.length + this.#servers.running.length;
+    return own + (this.#elastic?.pool.threadCount ?? 0);
   }
 
   /** Waits at most 100 ms for a thread that is too busy to reply. */
   afterInput(callback: () => void): void {
-    const links = [...this.#clients.running, ...this.#servers.running];
+    const links = [...this.#clients.running, ...this.#servers.running, ...this.#pooledLinks()];
     const { timers } = this.#runtime;
     if (links.length === 0) {
       timers.defer(callback);
@@ -127,5 +185,6 @@ export class ThreadedTransport implements RpcTransport {
   async close(): Promise<void> {
     const groups = [this.#clients, this.#servers];
     await Promise.all(groups.map((group) => group.close(CLOSE_LIMIT_MS)));
+    await this.#elastic?.pool.stopped();
   }
 }

@@ -117,6 +117,10 @@ class GuardedListener implements StreamListener {
     this.#listener.onDrain?.();
   }
 
+  onMoveRequested(): void {
+    this.#listener.onMoveRequested?.();
+  }
+
   #recheck(): void {
     this.#rules = this.#config.access;
     const refusal = this.#refusal();

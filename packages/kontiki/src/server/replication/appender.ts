@@ -85,6 +85,8 @@ export class Appender {
   /** The identity claim in that message. */
   #standInClaim: Uint8Array | undefined;
   #full = false;
+  /** True while the entries stream waits for its last reply, so that a new one cannot overtake. */
+  #isMoving = false;
   /** Back-pressure on the heartbeat stream, so that a stalled peer cannot exhaust memory. */
   #heartbeatsFull = false;
   #reading = false;
@@ -121,6 +123,7 @@ export class Appender {
 
   /** Sends whatever is due. */
   pump(): void {
+    if (this.#isMoving && this.#inflight === 0) this.#leaveEntriesStream();
     // Retry a stale offer immediately, a limited number of times.
     for (let stale = 0; !this.#stopped && stale < 3; ) {
       const nowMs = this.#hooks.nowMs();
@@ -164,8 +167,25 @@ export class Appender {
     // Without a heartbeat channel, the entries stream is never idle.
     if (stream === undefined || !this.#stubs.hasHeartbeatChannel || this.#inflight > 0) return;
     if (this.#full || nowMs - this.#lastEntriesMs < this.#hooks.idleStreamMs) return;
-    stream.halfClose();
+    this.#leaveEntriesStream();
+  }
+
+  /** Closes the entries stream, which has no entries in flight. The next request opens another. */
+  #leaveEntriesStream(): void {
+    this.#entriesStream?.halfClose();
     this.#entriesStream = undefined;
+    this.#isMoving = false;
+    this.#full = false;
+    if (!this.#stubs.hasHeartbeatChannel) this.#heartbeatsFull = false;
+  }
+
+  #onMoveRequested(stream: AppendSender): void {
+    if (stream === this.#entriesStream) this.#isMoving = true;
+    else if (stream === this.#heartbeatStream) {
+      this.#heartbeatStream = undefined;
+      this.#heartbeatsFull = false;
+    } else return;
+    this.pumpAtMs = 0;
   }
 
   /** Ends the streams. The engine receives no further input from this appender. */
@@ -187,7 +207,8 @@ export class Appender {
 
   /** The entries of an offer, or undefined when they can't be sent now. */
   #entriesFor(offer: AppendOffer & { kind: 'entries' }, nowMs: number): LogEntry[] | undefined {
-    if (this.#full || this.#reading || nowMs < this.#readAfterMs) return undefined;
+    if (this.#full || this.#isMoving) return undefined;
+    if (this.#reading || nowMs < this.#readAfterMs) return undefined;
     const prefetched = this.#prefetched;
     this.#prefetched = undefined;
     if (prefetched !== undefined && this.#fits(prefetched, offer)) return prefetched;
@@ -354,12 +375,15 @@ export class Appender {
         }
         this.#pumpSoon();
       },
+      onMoveRequested: () => this.#hooks.submit(() => this.#onMoveRequested(stream)),
       onEnd: (failed, clean, status) =>
         this.#hooks.submit(() => this.#onEnd(failed, clean, status)),
     };
-    return channel === 'entries'
-      ? this.#stubs.openAppendStream(this.#route.groupId, listener)
-      : this.#stubs.joinHeartbeats(this.#route.groupId, listener);
+    const stream: AppendSender =
+      channel === 'entries'
+        ? this.#stubs.openAppendStream(this.#route.groupId, listener)
+        : this.#stubs.joinHeartbeats(this.#route.groupId, listener);
+    return stream;
   }
 
   #onReply(reply: AppendEntriesReplyMessage): void {
@@ -375,7 +399,8 @@ export class Appender {
       this.#rejectReply(foreign);
       return;
     }
-    this.#stubs.served(this.#route.groupId);
+    const nowMs = this.#hooks.nowMs();
+    this.#stubs.served(this.#route.groupId, nowMs);
     const { engine } = this.#hooks;
     if (!reply.isHeartbeat && this.#inflight > 0) this.#inflight--;
     this.#hooks.peerReplied(this.peerId);
@@ -383,7 +408,6 @@ export class Appender {
     if (reply.result === AppendResult.SUCCESS) {
       this.#hooks.followerCommit(this.peerId, reply.followerCommit);
     }
-    const nowMs = this.#hooks.nowMs();
     this.#meter.replied(reply.callId, reply.result, nowMs);
     engine.onAppendReply(this.peerId, this.epoch, reply, nowMs);
     this.pumpAtMs = 0;
@@ -408,6 +432,7 @@ export class Appender {
     this.#entriesStream = undefined;
     this.#heartbeatStream = undefined;
     this.#full = false;
+    this.#isMoving = false;
     this.#inflight = 0;
     this.#reported = {};
     this.#heartbeatsFull = false;

@@ -1,3 +1,4 @@
+import { isSet } from '../../config/is-set.js';
 import type { RaftProperties } from '../../config/raft-properties.js';
 import type { KeyName } from '../../config/registry.js';
 import { checkServerProperties } from '../../config/server-checks.js';
@@ -56,7 +57,7 @@ export interface ServerConfig {
   readonly appendElementLimit: number;
   readonly heartbeatChannel: boolean;
   /** The number of connections to each peer for entries, and how groups are spread over them. */
-  readonly appendConnections: number;
+  readonly appendConnections: number | 'followsLoad';
   readonly connectionPolicy: ConnectionPolicy;
   /** True if the log is kept in memory only. */
   readonly useMemoryLog: boolean;
@@ -165,7 +166,7 @@ export function readServerConfig(properties: RaftProperties): ServerConfig {
     appendByteLimit: get('raft.server.log.appender.buffer.byte-limit'),
     appendElementLimit: get('raft.server.log.appender.buffer.element-limit'),
     heartbeatChannel: get('raft.grpc.server.heartbeat.channel'),
-    appendConnections: get('raft.grpc.server.log.appender.connections'),
+    appendConnections: appendConnectionsOf(properties),
     connectionPolicy: get('kontiki.grpc.server.log.appender.connection-policy'),
     streamLinkTimeoutMs: get('kontiki.datastream.server.link.timeout'),
     useMemoryLog: get('raft.server.log.use.memory'),
@@ -252,20 +253,25 @@ function unlessSet<T extends object>(
   key: KeyName,
   values: T,
 ): Partial<T> {
-  return properties.getWithSource(key).source === 'set' ? {} : values;
+  return isSet(properties, key) ? {} : values;
 }
 
 /** The values that bound the disk. A setting that the user has set always holds. */
 function snapshotsByDefault(properties: RaftProperties): Partial<SnapshotConfig> {
-  const isSet = (key: KeyName) => properties.getWithSource(key).source === 'set';
-  if (isSet('raft.server.snapshot.auto.trigger.enabled')) return {};
+  if (isSet(properties, 'raft.server.snapshot.auto.trigger.enabled')) return {};
   return {
     autoTrigger: true,
     // A final snapshot would only slow the stop: the log is short already.
-    ...(!isSet('raft.server.snapshot.trigger-when-stop.enabled') && { triggerWhenStop: false }),
-    ...(!isSet('raft.server.snapshot.trigger-when-remove.enabled') && { triggerWhenRemove: false }),
-    ...(!isSet('raft.server.snapshot.retention.file.num') && { retentionFileNum: 2 }),
-    ...(!isSet('raft.server.log.purge.upto.snapshot.index') && { purgeUptoSnapshotIndex: true }),
+    ...(!isSet(properties, 'raft.server.snapshot.trigger-when-stop.enabled') && {
+      triggerWhenStop: false,
+    }),
+    ...(!isSet(properties, 'raft.server.snapshot.trigger-when-remove.enabled') && {
+      triggerWhenRemove: false,
+    }),
+    ...(!isSet(properties, 'raft.server.snapshot.retention.file.num') && { retentionFileNum: 2 }),
+    ...(!isSet(properties, 'raft.server.log.purge.upto.snapshot.index') && {
+      purgeUptoSnapshotIndex: true,
+    }),
   };
 }
 
@@ -295,6 +301,13 @@ function snapshotConfig(properties: RaftProperties): SnapshotConfig {
   };
 }
 
+/** On a shared stream, heartbeats would wait for the handshake of each new connection. */
+function appendConnectionsOf(properties: RaftProperties): number | 'followsLoad' {
+  const count = properties.get('raft.grpc.server.log.appender.connections');
+  if (isSet(properties, 'raft.grpc.server.log.appender.connections')) return count;
+  return properties.get('raft.grpc.server.heartbeat.channel') ? 'followsLoad' : count;
+}
+
 /** Connection limits (spec: wire-grpc 3.1). Those without a Ratis setting are fixed. */
 export function transportLimits(properties: RaftProperties): TransportLimits {
   const messageBytes = properties.get('raft.grpc.message.size.max');
@@ -302,6 +315,7 @@ export function transportLimits(properties: RaftProperties): TransportLimits {
     maxInboundMessageBytes: messageBytes,
     maxOutboundMessageBytes: messageBytes,
     flowControlWindowBytes: properties.get('raft.grpc.flow.control.window'),
+    growsWindow: !isSet(properties, 'raft.grpc.flow.control.window'),
     sendBufferBytes: 1024 * 1024,
     maxHeaderListBytes: 64 * 1024,
     keepaliveTimeMs: 0,

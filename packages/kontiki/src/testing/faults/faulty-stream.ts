@@ -61,6 +61,7 @@ export class DisturbedClientStream implements ClientStream, DisturbedStream {
         this.#updateReading();
       },
       onDrain: () => this.#notifyDrain(),
+      onMoveRequested: () => options.listener.onMoveRequested?.(),
       onEnd: (end) => this.#onInnerEnd(end),
     });
   }

@@ -66,6 +66,10 @@ class DisturbedChannel implements RpcChannel {
     return this.#inner.state;
   }
 
+  get load(): RpcChannel['load'] {
+    return this.#inner.load;
+  }
+
   openStream(path: string, listener: StreamListener, options?: CallOptions): ClientStream {
     const route = {
       kind: kindOfPath(path),

@@ -1,4 +1,4 @@
-import type { Means } from '../../node/gateway/machine-threads.js';
+import type { Means } from 'kontiki/internal';
 
 interface Flags {
   readonly peers?: readonly string[] | undefined;

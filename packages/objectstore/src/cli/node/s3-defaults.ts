@@ -1,6 +1,7 @@
 import type { Logger } from 'kontiki';
 import { badArgument } from 'kontiki/cli';
-import { affordableThreads, type Means } from '../../node/gateway/machine-threads.js';
+import type { Means } from 'kontiki/internal';
+import { affordableThreads } from '../../node/gateway/machine-threads.js';
 import { DEFAULT_S3_SETTINGS, type S3Settings } from '../../s3/settings.js';
 
 /** Half of it is enough for the files that the databases and the datanode keep open. */

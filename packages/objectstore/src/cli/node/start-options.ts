@@ -3,14 +3,13 @@
 import { readFileSync } from 'node:fs';
 import { type Logger, type LogLevel, readConfigurationFile } from 'kontiki';
 import { badArgument, CliError, ExitCode, lineOf, type TlsFiles, tlsOf } from 'kontiki/cli';
-import { openFilesMax } from 'kontiki/internal';
+import { machineMeans, openFilesMax } from 'kontiki/internal';
 import type { Credentials } from '../../client/access/access-keys.js';
 import { checkDeclarations, type Declarations } from '../../client/access/declarations.js';
 import { overruledText } from '../../client/access/declared-providers.js';
 import { parseRedundancy } from '../../model/redundancy.js';
 import type { HttpsOptions, NodeOptions, OzoneOptions } from '../../node/config/options.js';
 import { directoryIn } from '../../node/config/ozone-properties.js';
-import { machineMeans } from '../../node/gateway/machine-threads.js';
 import type { Founding } from '../../node/startup/bootstrap.js';
 import type { StoreNode } from '../../node/store-node.js';
 import { ROLE_NAMES, type RoleName } from '../../rpc/api/node-api.js';

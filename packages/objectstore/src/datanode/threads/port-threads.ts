@@ -14,13 +14,20 @@ export interface PortThreadsContext extends Pick<RoleContext, 'runtime' | 'logge
   readonly checksumPlatform?: ChecksumPlatform | undefined;
 }
 
-/** The Raft settings that follow from it. */
-export function workerGroupsOf({ portThreads }: DatanodeSettings): Record<string, string> {
-  if (portThreads === 0) return {};
+/**
+ * The Raft settings that follow from `portThreads`. If that setting is not given, there are none,
+ * and the threads of the Raft port follow the load.
+ */
+export function workerGroupsOf(portThreads: number | undefined): Record<string, string> {
+  if (portThreads === undefined) return {};
   const size = `${portThreads}`;
-  return {
+  const ofRaftPort = {
     'raft.grpc.server.worker-group.size': size,
     'raft.grpc.client.worker-group.size': size,
+  };
+  if (portThreads === 0) return ofRaftPort;
+  return {
+    ...ofRaftPort,
     'raft.netty.dataStream.server.worker-group.size': size,
     'raft.netty.dataStream.client.worker-group.size': size,
     // The alias, which yields to both of the names that an operator may set.

@@ -1,6 +1,7 @@
 /** The calls between a node's main thread and each of its gateway threads. */
 import type { Socket } from 'node:net';
 import type { LogLevel, TlsOptions } from 'kontiki';
+import type { Load } from 'kontiki/internal';
 import type { TransferSettings } from '../../client/settings.js';
 import type { SeenStamps } from '../../db/row-stamps.js';
 import type { NodeRef } from '../../model/blocks.js';
@@ -12,7 +13,6 @@ import type { BlockPlace, BlockRange, PlacedBlock } from '../../rpc/datanode/loc
 import type { ConnectionSource, RequestRecord, S3Tls } from '../../s3/index.js';
 import type { NodeOptions, S3Options } from '../config/options.js';
 import type { Moves } from '../recovery/moves.js';
-import type { Load } from './demand.js';
 
 export interface Certificates {
   readonly cluster?: TlsOptions | undefined;

@@ -1,10 +1,10 @@
 /** The main thread's hold on one gateway thread. */
 import type { Socket } from 'node:net';
 import type { Runtime } from 'kontiki';
+import type { Load } from 'kontiki/internal';
 import { StoreError } from '../../model/errors.js';
 import { Channel, type Handlers } from '../../rpc/channel.js';
 import { DatanodeHost, type LocalDatanode } from './datanode-host.js';
-import type { Load } from './demand.js';
 import type { ThreadHandle, ThreadPlatform } from './platform.js';
 import type {
   Certificates,

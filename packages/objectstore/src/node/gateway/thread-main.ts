@@ -1,11 +1,11 @@
 /** The entry point of a gateway thread. */
 import { parentPort, type Transferable, workerData } from 'node:worker_threads';
 import { nodeRuntime } from 'kontiki';
+import { busyMeter } from 'kontiki/internal';
 import { installedRelease } from '../../common/release.js';
 import { StoreError } from '../../model/errors.js';
 import { machineFileSystem } from '../../rpc/file-system.js';
 import { GatewayThread } from './gateway-thread.js';
-import { busyMeter } from './machine-threads.js';
 import { END } from './platform.js';
 
 if (parentPort === null) throw new StoreError('Internal', 'this file is the program of a thread');

@@ -4,14 +4,15 @@
  */
 import type { Socket } from 'node:net';
 import type { Logger, Runtime, Timer } from 'kontiki';
+import { Demand } from 'kontiki/internal';
 import { within } from '../../common/time.js';
 import { messageOf } from '../../model/errors.js';
 import { durationText } from '../../model/text.js';
 import type { GatewayMember, GatewayTeam, S3Settings } from '../../s3/index.js';
 import { Tally, tallyBytesOf } from '../../s3/tally.js';
-import { connectionsToShed, Demand } from './demand.js';
 import type { ThreadPlatform } from './platform.js';
 import type { Certificates, Conditions, ThreadSetup } from './protocol.js';
+import { connectionsToShed } from './shedding.js';
 import { ThreadLink, type ThreadLinkOptions, type ThreadState } from './thread-link.js';
 import { writeLine } from './thread-log.js';
 

@@ -41,6 +41,7 @@ class ChannelShare implements RpcChannel {
       {
         onMessage: (message) => listener.onMessage(message),
         onDrain: () => listener.onDrain?.(),
+        onMoveRequested: () => listener.onMoveRequested?.(),
         onEnd: (status) => {
           this.#streams.delete(stream);
           listener.onEnd(status);

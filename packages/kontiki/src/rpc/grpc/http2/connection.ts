@@ -14,6 +14,7 @@ import {
   frameOf,
   Http2Error,
   headerFrames,
+  moveFrame,
   numbersFrame,
   PREFACE,
   Setting,
@@ -23,6 +24,7 @@ import {
 import { encodeHeaders, HeaderDecoder, type Headers } from './hpack.js';
 import { Input } from './input.js';
 import { Output } from './output.js';
+import { ReceiveWindow, type WindowBudget } from './receive-window.js';
 import {
   Http2Stream,
   type OutgoingHeaders,
@@ -36,6 +38,8 @@ export interface ConnectionOptions {
   readonly runtime: Runtime;
   /** The window of each stream and of the connection. */
   readonly windowBytes: number;
+  /** With a budget, the windows grow to fill a link with a long delay. */
+  readonly windowBudget?: WindowBudget | undefined;
   readonly headerListBytesMax: number;
   /** How long the peer may take to close its half of the connection. */
   readonly closeTimeoutMs: number;
@@ -70,6 +74,8 @@ const UNREAD_CONTROL_BYTES_MAX = 64 * 1_024 * 1_024;
  */
 const CHANGES_BURST = 100_000;
 const CHANGES_PER_MS = 10;
+/** The reply to this ping shows that the client has read the GOAWAY before it. */
+const MOVE_PING = Buffer.from('movepoll', 'latin1');
 /** How long a connection that failed may take to send its GOAWAY. */
 const ABORT_TIMEOUT_MS = 1_000;
 
@@ -84,7 +90,7 @@ export class Http2Connection implements StreamOwner, FrameHandler, StreamHolder 
   readonly output: Output;
   readonly input: Input;
   readonly isServer: boolean;
-  readonly windowBytes: number;
+  readonly window: ReceiveWindow;
   readonly #socket: Socket;
   readonly #options: ConnectionOptions;
   readonly #listener: ConnectionListener;
@@ -106,6 +112,8 @@ export class Http2Connection implements StreamOwner, FrameHandler, StreamHolder 
   #isReady = false;
   #state: 'open' | 'closing' | 'ended' = 'open';
   #hasSentGoaway = false;
+  #hasAskedToMove = false;
+  #peerMovesStreams = false;
   #closeTimer: Timer | undefined;
 
   constructor(socket: Socket, options: ConnectionOptions, listener: ConnectionListener) {
@@ -114,7 +122,8 @@ export class Http2Connection implements StreamOwner, FrameHandler, StreamHolder 
     this.#options = options;
     this.#listener = listener;
     this.isServer = isServer;
-    this.windowBytes = Math.min(UINT31_MAX, Math.max(DEFAULT_WINDOW_BYTES, options.windowBytes));
+    const windowBytes = Math.min(UINT31_MAX, Math.max(DEFAULT_WINDOW_BYTES, options.windowBytes));
+    this.window = new ReceiveWindow(windowBytes, options.windowBudget, runtime.clock);
     const listBytes = Math.max(HEADER_LIST_BYTES_MIN, options.headerListBytesMax);
     this.#decoder = new HeaderDecoder(listBytes);
     this.#parser = new FrameParser(
@@ -161,6 +170,33 @@ export class Http2Connection implements StreamOwner, FrameHandler, StreamHolder 
     this.#endIfIdle();
   }
 
+  /** Servers: true once the client was asked to continue on a new connection. */
+  get hasAskedToMove(): boolean {
+    return this.#hasAskedToMove;
+  }
+
+  /** Servers: true if the client reopens its streams by itself when it is asked to move. */
+  get peerMovesStreams(): boolean {
+    return this.#peerMovesStreams;
+  }
+
+  /**
+   * Asks for the streams to continue on a new connection, and ends none of them. A server asks its
+   * client. If that client does not move by itself, the server also tells its own listeners.
+   */
+  requestMove(): void {
+    if (this.#state === 'ended' || this.#hasSentGoaway || !this.#isReady) return;
+    if (this.isServer) {
+      if (!this.#hasAskedToMove) {
+        this.output.sendControl(moveFrame());
+        this.output.sendControl(frameOf(FrameType.PING, 0, 0, MOVE_PING));
+      }
+      this.#hasAskedToMove = true;
+      if (this.#peerMovesStreams) return;
+    }
+    for (const stream of [...this.#streams.values()]) stream.listener?.onMoveRequested?.();
+  }
+
   /** Ends the connection and its streams at once, telling the peer why. */
   abort(code: number): void {
     if (this.#state === 'ended') return;
@@ -203,8 +239,9 @@ export class Http2Connection implements StreamOwner, FrameHandler, StreamHolder 
   /** The connection's window reopens at once, so that a paused stream blocks no other. */
   onDataEnd({ flags, length }: FrameHeader): void {
     this.#unreportedBytes += length;
-    if (this.#unreportedBytes >= this.windowBytes * WINDOW_UPDATE_PART) {
-      this.output.sendControl(numbersFrame(FrameType.WINDOW_UPDATE, 0, this.#unreportedBytes));
+    if (this.#unreportedBytes >= this.window.sizeBytes * WINDOW_UPDATE_PART) {
+      this.#extendWindow(this.#unreportedBytes);
+      if (this.window.onReceived(this.#unreportedBytes)) this.output.sendControl(settingsFrame([]));
       this.#unreportedBytes = 0;
     }
     this.#receiving?.onDataEnd((flags & Flag.END_STREAM) !== 0);
@@ -245,15 +282,20 @@ export class Http2Connection implements StreamOwner, FrameHandler, StreamHolder 
     else if (type === FrameType.GOAWAY) this.#onGoaway(payload);
     else if (type === FrameType.SETTINGS) this.#onSettings(payload, isAck);
     else if (!isAck) this.output.sendControl(frameOf(FrameType.PING, Flag.ACK, 0, payload));
-    else {
+    else if (this.#hasAskedToMove && payload.equals(MOVE_PING)) {
+      // No more streams are on their way. Ratis' client would leave the idle connection open.
+      if (this.#state === 'open') this.#state = 'closing';
+      this.#endIfIdle();
+    } else {
       this.output.pacer?.onPingReply(payload);
       this.output.wake();
     }
   }
 
-  /** Sends the SETTINGS of Ratis (spec: wire-grpc 3.1), and two more. */
+  /** Sends the SETTINGS of Ratis (spec: wire-grpc 3.1), and those of Kontiki. */
   #greet(headerListBytes: number): void {
-    const { output, windowBytes } = this;
+    const { output } = this;
+    const windowBytes = this.window.initialBytes;
     if (!this.isServer) output.sendControl(PREFACE);
     output.sendControl(
       settingsFrame([
@@ -262,10 +304,14 @@ export class Http2Connection implements StreamOwner, FrameHandler, StreamHolder 
         [Setting.MAX_HEADER_LIST_SIZE, Math.min(UINT31_MAX, headerListBytes)],
         [Setting.MAX_FRAME_SIZE, FRAME_BYTES],
         [Setting.ACCEPTS_PINGS, 1],
+        ...(this.isServer ? [] : [[Setting.MOVES_STREAMS, 1] as const]),
       ]),
     );
-    const moreBytes = windowBytes - DEFAULT_WINDOW_BYTES;
-    if (moreBytes > 0) output.sendControl(numbersFrame(FrameType.WINDOW_UPDATE, 0, moreBytes));
+    this.#extendWindow(windowBytes - DEFAULT_WINDOW_BYTES);
+  }
+
+  #extendWindow(byteCount: number): void {
+    if (byteCount > 0) this.output.sendControl(numbersFrame(FrameType.WINDOW_UPDATE, 0, byteCount));
   }
 
   #read(bytes: Uint8Array, length: number): void {
@@ -356,7 +402,10 @@ export class Http2Connection implements StreamOwner, FrameHandler, StreamHolder 
     if (isAck && payload.length > 0) {
       throw new Http2Error('an acknowledgement has settings', ErrorCode.FRAME_SIZE_ERROR);
     }
-    if (isAck) return;
+    if (isAck) {
+      this.#extendWindow(this.window.onAcknowledged());
+      return;
+    }
     const beforeBytes = this.#peerWindowBytes;
     for (let at = 0; at < payload.length; at += 6) {
       this.#applySetting(payload.readUInt16BE(at), payload.readUInt32BE(at + 2));
@@ -395,7 +444,7 @@ export class Http2Connection implements StreamOwner, FrameHandler, StreamHolder 
       this.output.frameBytesMax = value;
     } else if (id === Setting.ACCEPTS_PINGS && value === 1) {
       this.output.pacer ??= new BulkPacer(this.#options.runtime.clock);
-    }
+    } else if (id === Setting.MOVES_STREAMS) this.#peerMovesStreams = value === 1;
   }
 
   #onGoaway(payload: Buffer): void {

@@ -34,7 +34,12 @@ export const Setting = {
   MAX_HEADER_LIST_SIZE: 6,
   /** Kontiki's own, which others ignore: the sender tolerates any number of pings. */
   ACCEPTS_PINGS: 0xf4b1,
+  /** Kontiki's own: after a GOAWAY with `MOVE_TEXT`, the sender reopens its streams by itself. */
+  MOVES_STREAMS: 0xf4b2,
 } as const;
+
+/** The debug text of a GOAWAY with which a running server asks for a new connection. */
+export const MOVE_TEXT = 'moving_to_another_thread';
 
 export const ErrorCode = {
   NO_ERROR: 0,
@@ -99,6 +104,14 @@ export function numbersFrame(type: number, streamId: number, ...values: number[]
   writeFrameHeader(frame, 0, { length, type, flags: 0, streamId });
   for (const [i, value] of values.entries()) frame.writeUInt32BE(value, FRAME_HEADER_BYTES + 4 * i);
   return frame;
+}
+
+/** A GOAWAY that refuses no stream, because some may already be on their way (RFC 9113, 6.8). */
+export function moveFrame(): Uint8Array {
+  const payload = Buffer.alloc(8 + MOVE_TEXT.length);
+  payload.writeUInt32BE(UINT31_MAX, 0);
+  payload.write(MOVE_TEXT, 8, 'latin1');
+  return frameOf(FrameType.GOAWAY, 0, 0, payload);
 }
 
 export function settingsFrame(settings: readonly (readonly [id: number, value: number])[]): Buffer {

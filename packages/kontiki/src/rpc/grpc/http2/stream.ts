@@ -7,6 +7,7 @@ import {
   isValidResponse,
 } from './message-check.js';
 import type { Output, Sender } from './output.js';
+import type { ReceiveWindow } from './receive-window.js';
 
 export type OutgoingHeaders = Readonly<Record<string, string>>;
 
@@ -16,6 +17,8 @@ export interface Http2StreamListener {
   /** The bytes are valid only during the call. */
   onData(chunk: Uint8Array): void;
   onRemoteEnd(): void;
+  /** See `StreamListener.onMoveRequested`. */
+  onMoveRequested?(): void;
   /**
    * Called once, asynchronously. `code` is that of a reset by either end, NO_ERROR if both have
    * ended, and undefined if the connection was lost.
@@ -35,8 +38,7 @@ export interface DataSource {
 export interface StreamOwner {
   readonly output: Output;
   readonly isServer: boolean;
-  /** The window of each stream at this end. */
-  readonly windowBytes: number;
+  readonly window: ReceiveWindow;
   sendHeaders(streamId: number, headers: OutgoingHeaders, endsStream: boolean): void;
   /** Forgets a stream, and calls `notify` asynchronously. */
   remove(stream: Http2Stream, notify: () => void): void;
@@ -57,6 +59,8 @@ export class Http2Stream implements Sender {
   #sendWindowBytes = 0;
   /** Received bytes that no WINDOW_UPDATE has reported yet. */
   #unreportedBytes = 0;
+  /** The window for receiving. What exceeds the initial window is taken from the budget. */
+  #windowBytes: number;
   #isPaused = false;
   #hasHeaders: boolean;
   #isEnding = false;
@@ -72,6 +76,7 @@ export class Http2Stream implements Sender {
   constructor(owner: StreamOwner) {
     this.#owner = owner;
     this.#hasHeaders = owner.isServer;
+    this.#windowBytes = owner.window.initialBytes;
   }
 
   get isClosed(): boolean {
@@ -172,7 +177,7 @@ export class Http2Stream implements Sender {
     this.#unreportedBytes += length;
     if (this.#hasRemoteEnd) this.reset(ErrorCode.STREAM_CLOSED);
     else if (!this.#hasHeaders) this.reset(ErrorCode.PROTOCOL_ERROR);
-    else if (this.#unreportedBytes > this.#owner.windowBytes) {
+    else if (this.#unreportedBytes > this.#windowBytes) {
       this.reset(ErrorCode.FLOW_CONTROL_ERROR);
     }
   }
@@ -203,6 +208,8 @@ export class Http2Stream implements Sender {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#sendWindowBytes = 0;
+    const { window } = this.#owner;
+    window.budget?.giveBack(this.#windowBytes - window.initialBytes);
     this.#owner.remove(this, () => {
       const { listener } = this;
       // The output may keep a closed stream in its queue for a while.
@@ -229,10 +236,13 @@ export class Http2Stream implements Sender {
   }
 
   #updateWindow(): void {
-    const { output, windowBytes } = this.#owner;
-    if (this.#unreportedBytes < windowBytes * WINDOW_UPDATE_PART) return;
+    if (this.#unreportedBytes < this.#windowBytes * WINDOW_UPDATE_PART) return;
     if (this.#isPaused || this.#hasRemoteEnd || this.#isClosed) return;
-    output.sendControl(numbersFrame(FrameType.WINDOW_UPDATE, this.id, this.#unreportedBytes));
+    const { output, window } = this.#owner;
+    const addedBytes = window.budget?.take(window.sizeBytes - this.#windowBytes) ?? 0;
+    this.#windowBytes += addedBytes;
+    const byteCount = this.#unreportedBytes + addedBytes;
+    output.sendControl(numbersFrame(FrameType.WINDOW_UPDATE, this.id, byteCount));
     this.#unreportedBytes = 0;
   }
 }

@@ -18,6 +18,8 @@ export interface RequestStreamListener {
   onFailed(error: RaftException): void;
   /** There is capacity again after `send` returned false. */
   onDrain?(): void;
+  /** The listener should finish its requests in flight, and continue on a new stream. */
+  onMoveRequested?(): void;
 }
 
 /** Notified by its streams of the peer's behavior, for back-off and to close them together. */
@@ -90,6 +92,10 @@ export class RequestStream implements StreamListener {
 
   onDrain(): void {
     if (!this.#over) this.#listener.onDrain?.();
+  }
+
+  onMoveRequested(): void {
+    if (!this.#over) this.#listener.onMoveRequested?.();
   }
 
   onEnd(status: RpcStatus): void {

@@ -39,6 +39,7 @@ export class UnorderedStream implements RequestStreamListener {
   readonly #timer: LazyTimer;
   readonly #stream: RequestStream;
   #full = false;
+  #isMoving = false;
   #held: Uint8Array[] = [];
 
   constructor(connection: PeerConnection, owner: ReplyOwner, runtime: Runtime) {
@@ -53,8 +54,9 @@ export class UnorderedStream implements RequestStreamListener {
     this.#stream = connection.openStream('unordered', this);
   }
 
+  /** True if the next request needs a new stream. */
   get isOver(): boolean {
-    return this.#stream.isOver;
+    return this.#stream.isOver || this.#isMoving;
   }
 
   /** Sends one request. `onResult` is called exactly once, never synchronously. */
@@ -86,6 +88,16 @@ export class UnorderedStream implements RequestStreamListener {
     if (exception instanceof NotLeaderException || exception instanceof LeaderNotReadyException) {
       this.#stream.fail(exception, this.#hasPending);
     }
+    this.#endIfMoved();
+  }
+
+  onMoveRequested(): void {
+    this.#isMoving = true;
+    this.#endIfMoved();
+  }
+
+  #endIfMoved(): void {
+    if (this.#isMoving && !this.#hasPending) this.abandon();
   }
 
   onFailed(error: RaftException): void {
@@ -148,5 +160,6 @@ export class UnorderedStream implements RequestStreamListener {
         pending.onResult(new TimeoutIOException(`no reply from ${target} in time`), undefined);
       }
     }
+    this.#endIfMoved();
   }
 }

@@ -1,11 +1,10 @@
 import type { Counter } from '../../../metrics/counter.js';
-import type { RpcChannel } from '../../transport.js';
 import {
   type AppendSender,
   AppendStream,
   type AppendStreamListener,
-  type AppendStreamMeter,
 } from './append-entries-sender.js';
+import type { ReplaceableChannel } from './replaceable-channel.js';
 
 /** The traffic counters of an append connection. */
 export interface AppendTraffic {
@@ -16,15 +15,16 @@ export interface AppendTraffic {
 }
 
 /** One of the connections that carry entries to a peer. */
-export class AppendConnection implements AppendStreamMeter {
+export class AppendConnection {
   readonly index: number;
-  readonly channel: RpcChannel;
+  readonly channel: ReplaceableChannel;
   /** The number of groups assigned to this connection. */
   groups = 0;
   readonly #traffic: AppendTraffic;
   readonly #streams = new Set<AppendStream>();
+  #isUsed = false;
 
-  constructor(index: number, channel: RpcChannel, traffic: AppendTraffic) {
+  constructor(index: number, channel: ReplaceableChannel, traffic: AppendTraffic) {
     this.index = index;
     this.channel = channel;
     this.#traffic = traffic;
@@ -41,20 +41,31 @@ export class AppendConnection implements AppendStreamMeter {
     return total;
   }
 
-  open(listener: AppendStreamListener): AppendSender {
-    const stream = new AppendStream(this.channel, listener, this);
+  /** Opens a stream for a group, and adds what it sends to that group's `sentBytes`. */
+  open(listener: AppendStreamListener, group: { sentBytes: number }): AppendSender {
+    const stream = new AppendStream(this.channel, listener, {
+      sent: (bytes, hasCapacity) => {
+        group.sentBytes += bytes;
+        this.#count(bytes, hasCapacity);
+      },
+      ended: (ended) => this.#streams.delete(ended),
+    });
     this.#streams.add(stream);
+    this.#isUsed = true;
     return stream;
   }
 
-  sent(bytes: number, hasCapacity: boolean): void {
+  /** Closes the socket if no group needs it. The next stream connects again. */
+  disconnectIfUnused(): void {
+    if (!this.#isUsed || this.groups > 0 || this.#streams.size > 0) return;
+    this.#isUsed = false;
+    this.channel.replace();
+  }
+
+  #count(bytes: number, hasCapacity: boolean): void {
     const { messages, bytes: total, stalls } = this.#traffic;
     messages.increment();
     total.increment(bytes);
     if (!hasCapacity) stalls.increment();
-  }
-
-  ended(stream: AppendStream): void {
-    this.#streams.delete(stream);
   }
 }

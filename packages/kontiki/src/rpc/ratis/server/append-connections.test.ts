@@ -1,80 +1,139 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { describe, it } from 'node:test';
 import { Counter } from '../../../metrics/counter.js';
 import { RaftGroupId } from '../../../protocol/ids.js';
-import type { RpcChannel } from '../../transport.js';
-import {
-  AppendConnections,
-  type AppendConnectionsOptions,
-  javaHashOf,
-} from './append-connections.js';
+import type { ChannelLoad, RpcChannel } from '../../transport.js';
+import type { AppendConnection } from './append-connection.js';
+import { AppendConnections } from './append-connections.js';
+import type { AppendSender } from './append-entries-sender.js';
+import { ReplaceableChannel } from './replaceable-channel.js';
 
-const trafficOf = () => ({
-  messages: new Counter(),
-  bytes: new Counter(),
-  stalls: new Counter(),
-});
-
-/** Connections that count how many channels were opened besides the main one. */
-function connections(count: number, policy: AppendConnectionsOptions['policy']) {
-  const opened: number[] = [];
-  const channel = {} as RpcChannel;
-  const all = new AppendConnections(channel, () => ({ ...channel }), {
-    count,
-    policy,
-    metrics: { trafficOf, opened: ({ index }) => opened.push(index) },
+/** A leader whose groups send the given numbers of requests between two reviews. */
+function leaderOf(weights: readonly number[], count: number | 'followsLoad' = 'followsLoad') {
+  const state = {
+    loadOf: (_index: number): ChannelLoad | undefined => undefined,
+    closed: 0,
+    moves: 0,
+  };
+  const connections: AppendConnection[] = [];
+  let opened = 0;
+  const open = (index = opened++) =>
+    new ReplaceableChannel(() => {
+      const channel = {
+        get load() {
+          return state.loadOf(index);
+        },
+        openStream: () => ({ send: () => true, halfClose: () => undefined }),
+        close: () => void state.closed++,
+      };
+      return channel as unknown as RpcChannel;
+    });
+  const trafficOf = () => ({
+    messages: new Counter(),
+    bytes: new Counter(),
+    stalls: new Counter(),
   });
-  return { all, opened };
+  const metrics = { trafficOf, opened: (one: AppendConnection) => connections.push(one) };
+  const appends = new AppendConnections(open(), open, { count, policy: 'balanced', metrics });
+  const ids = weights.map((_, at) => RaftGroupId.of(new Uint8Array(16).fill(at + 1)));
+  const streams: (AppendSender | undefined)[] = [];
+  const end = (at: number): void => {
+    streams[at]?.halfClose();
+    streams[at] = undefined;
+  };
+  const header = {
+    ...{
+      requestorId: 'a',
+      replyId: 'b',
+      raftGroupId: new Uint8Array(16),
+      callId: 1,
+      leaderTerm: 1,
+    },
+    ...{ previousTerm: undefined, previousIndex: undefined, leaderCommit: 0, initializing: false },
+    ...{ commitInfos: [], spanContext: undefined },
+  };
+  let nowMs = 0;
+  /** Returns the number of groups on each connection after the review. */
+  const round = (): number[] => {
+    for (const [at, id] of ids.entries()) {
+      const onMoveRequested = (): void => {
+        state.moves++;
+        end(at);
+      };
+      const unexpected = () => assert.fail('the channel has no events');
+      const listener = { onReply: unexpected, onDrain: unexpected, onEnd: unexpected };
+      streams[at] ??= appends.open(id, { ...listener, onMoveRequested });
+      for (let sent = 0; sent < weights[at]!; sent++) streams[at]!.send(header, []);
+    }
+    nowMs += 2_000;
+    appends.review(nowMs);
+    return connections.map(({ groups }) => groups).filter((groups) => groups > 0);
+  };
+  const stop = (): void => {
+    for (const [at, id] of ids.entries()) {
+      end(at);
+      appends.release(id);
+    }
+  };
+  return Object.assign(state, { round, stop });
 }
 
-/** What `Math.floorMod(uuid.hashCode(), k)` is for k of 1, 2, 3, 4, 7 and 1024 (JDK 17). */
-const JAVA = [
-  ['02511d47-d67c-49a3-9011-abb3109a44c1', 1420213142, [0, 0, 2, 2, 5, 918]],
-  ['01234567-89ab-cdef-0123-456789abcdef', 0, [0, 0, 0, 0, 0, 0]],
-  ['ffffffff-0000-0000-0000-000000000001', -2, [0, 0, 1, 2, 5, 1022]],
-  ['80000000-0000-0000-0000-000000000000', -2147483648, [0, 0, 1, 0, 5, 0]],
-] as const;
+const saturated = (threads: number) => () => ({ isSaturated: true, threads });
 
-test('a group gets the connection that Ratis would give it', () => {
-  for (const [uuid, hash, remainders] of JAVA) {
-    const groupId = RaftGroupId.parse(uuid);
-    assert.equal(javaHashOf(groupId), hash);
-    [1, 2, 3, 4, 7, 1024].forEach((count, i) => {
-      const { all } = connections(count, 'hash');
-      assert.equal(all.of(groupId).index, remainders[i], `${uuid} of ${count}`);
-    });
-  }
-});
+describe('the connections for entries', () => {
+  it('stay at one on the main thread, and on a thread that has time left', () => {
+    const leader = leaderOf([1, 1, 1, 1]);
+    assert.deepEqual(leader.round(), [4]);
+    leader.loadOf = () => ({ isSaturated: false, threads: 8 });
+    assert.deepEqual([leader.round(), leader.moves], [[4], 0]);
+  });
 
-test('connections other than the first are opened when a group needs them', () => {
-  const { all, opened } = connections(7, 'hash');
-  assert.deepEqual(opened, [0]);
-  const [first, second] = [JAVA[0], JAVA[2]].map(([uuid]) => RaftGroupId.parse(uuid));
-  assert.ok(first && second);
-  assert.equal(all.of(first), all.of(second));
-  assert.deepEqual(opened, [0, 5]);
-  assert.equal(all.of(first).groups, 2);
-  all.release(first);
-  all.release(first);
-  assert.equal(all.of(second).groups, 1);
-});
+  it('double while they are saturated, up to the number of threads', () => {
+    const leader = leaderOf(Array(12).fill(1));
+    leader.loadOf = saturated(4);
+    assert.deepEqual(
+      [leader.round(), leader.round()],
+      [
+        [6, 6],
+        [3, 3, 3, 3],
+      ],
+    );
+    const { moves } = leader;
+    assert.deepEqual([leader.round(), leader.moves], [[3, 3, 3, 3], moves]);
+  });
 
-test('a balanced group gets the connection with the fewest groups, and keeps it', () => {
-  const { all } = connections(3, 'balanced');
-  const groups = Array.from({ length: 7 }, (_, i) => RaftGroupId.of(new Uint8Array(16).fill(i)));
-  const indices = () => groups.map((groupId) => all.of(groupId).index);
-  assert.deepEqual(indices(), [0, 1, 2, 0, 1, 2, 0]);
-  assert.deepEqual(indices(), [0, 1, 2, 0, 1, 2, 0]);
-  // Two groups leave the second connection, so it gets the next group.
-  for (const i of [1, 4]) all.release(groups[i] as RaftGroupId);
-  assert.equal(all.of(RaftGroupId.of(new Uint8Array(16).fill(99))).index, 1);
-});
+  it('get their groups by bytes', () => {
+    const leader = leaderOf([6, 1, 1, 1, 1, 1, 1]);
+    leader.loadOf = saturated(2);
+    assert.deepEqual([leader.round(), leader.moves], [[6, 1], 1]);
+  });
 
-test('with equal numbers of groups, the connection that sent less is chosen', () => {
-  const { all } = connections(2, 'balanced');
-  const [a, b, c] = ['a', 'b', 'c'].map((letter) => RaftGroupId.parse(letter.repeat(16)));
-  assert.ok(a && b && c);
-  all.of(a).sent(1000, true);
-  all.of(b).sent(10, true);
-  assert.equal(all.of(c).index, 1);
+  it('stay at one for a single busy group', () => {
+    const leader = leaderOf([9, 0, 0]);
+    leader.loadOf = saturated(8);
+    assert.deepEqual(leader.round(), [3]);
+  });
+
+  it('are closed again when the threads have ended', () => {
+    const leader = leaderOf([1, 1, 1, 1]);
+    leader.loadOf = saturated(4);
+    assert.deepEqual([leader.round(), leader.round(), leader.round()].at(-1), [1, 1, 1, 1]);
+    leader.loadOf = () => undefined;
+    assert.deepEqual([leader.round(), leader.round(), leader.closed], [[4], [4], 3]);
+  });
+
+  it('are closed when the server leads no group any more', () => {
+    const leader = leaderOf([1, 1]);
+    leader.loadOf = saturated(2);
+    leader.round();
+    leader.round();
+    leader.stop();
+    assert.equal(leader.closed, 1);
+  });
+
+  it('keep a number that was set', () => {
+    const leader = leaderOf([1, 1, 1, 1], 1);
+    leader.loadOf = saturated(8);
+    assert.deepEqual([leader.round(), leader.round()], [[4], [4]]);
+  });
 });

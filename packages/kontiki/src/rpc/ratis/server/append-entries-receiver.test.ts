@@ -116,3 +116,10 @@ test('a peer that reads no replies stays paused even when the log has capacity a
   stream.resume();
   assert.equal(fixture.isPaused, false);
 });
+
+test('a stream that must move is completed without an error', () => {
+  const f = new Fixture();
+  f.heartbeat(1);
+  f.stream.onMoveRequested();
+  assert.deepEqual([f.replied, f.ended], [[1], OK_STATUS]);
+});

@@ -112,6 +112,8 @@ export class AppendEntriesStream implements StreamListener {
   readonly #groups = new IdTable<RaftGroupId>();
   readonly #lent: LentMessages;
   #halfClosed = false;
+  /** True if the stream takes no more entries, and is completed after its last reply. */
+  #isMoving = false;
   #isOver = false;
   /** True while the log applies back-pressure. */
   #isHeld = false;
@@ -138,6 +140,10 @@ export class AppendEntriesStream implements StreamListener {
       this.#end(toError(error));
       return;
     }
+    if (this.#isMoving && request.entries.length > 0) {
+      loanOf(message)?.release();
+      return;
+    }
     const check = this.#handler.identityCheckOf?.(groupId);
     const slot = new Slot(this, request, check, loanOf(message));
     if (slot.isHeartbeat) this.#heartbeats++;
@@ -151,6 +157,15 @@ export class AppendEntriesStream implements StreamListener {
 
   onHalfClose(): void {
     this.#halfClosed = true;
+    this.#finishIfDone();
+  }
+
+  /**
+   * The leader is one that keeps its stream after a GOAWAY, such as Ratis'. When the stream is
+   * completed, the leader sends the unanswered entries again on a new one (spec: wire-grpc 7.3.4).
+   */
+  onMoveRequested(): void {
+    this.#isMoving = true;
     this.#finishIfDone();
   }
 
@@ -230,7 +245,7 @@ export class AppendEntriesStream implements StreamListener {
 
   #finishIfDone(): void {
     const open = this.#slots.length + this.#heartbeats;
-    if (!this.#halfClosed || open > 0 || this.#isOver) return;
+    if (!(this.#halfClosed || this.#isMoving) || open > 0 || this.#isOver) return;
     this.onEnd();
     this.#stream.end(OK_STATUS);
   }

@@ -24,6 +24,8 @@ export interface AppendStreamListener {
   onReply(reply: AppendEntriesReplyMessage): void;
   /** There is capacity again after `send` returned false. */
   onDrain(): void;
+  /** The sender should wait for the replies to its entries, and continue on a new stream. */
+  onMoveRequested?(): void;
   /**
    * The stream has ended. `failed` identifies the failed request if the peer reported it; `clean`
    * is true if there was no error.
@@ -119,6 +121,10 @@ export class AppendStream implements AppendSender, StreamListener {
 
   onDrain(): void {
     if (!this.#ended) this.#listener.onDrain();
+  }
+
+  onMoveRequested(): void {
+    if (!this.#ended) this.#listener.onMoveRequested?.();
   }
 
   onEnd(status: RpcStatus): void {

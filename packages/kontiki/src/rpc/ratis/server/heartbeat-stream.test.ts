@@ -116,3 +116,23 @@ test('stand-in heartbeats go to the shared stream while there is one', () => {
   f.under?.onEnd(undefined, false, OK_STATUS);
   assert.equal(b.standIn(HEADER), undefined);
 });
+
+test('when the stream is asked to move, it is half-closed and every group joins a new one', () => {
+  const events: string[] = [];
+  const opened: AppendStreamListener[] = [];
+  const heartbeats = new HeartbeatStream((listener) => {
+    opened.push(listener);
+    const halfClose = () => void events.push('half-closed');
+    return { send: () => true, standIn: () => undefined, halfClose, cancel: assert.fail };
+  });
+  const join = (group: number): void => {
+    const unexpected = () => assert.fail('a move is no failure');
+    heartbeats.join(RaftGroupId.of(new Uint8Array(16).fill(group)), {
+      ...{ onReply: unexpected, onDrain: unexpected, onEnd: unexpected },
+      onMoveRequested: () => void (events.push(`${group}`) && join(group)),
+    });
+  };
+  for (const group of [1, 2]) join(group);
+  opened[0]?.onMoveRequested?.();
+  assert.deepEqual([events.toSorted(), opened.length], [['1', '2', 'half-closed'], 2]);
+});

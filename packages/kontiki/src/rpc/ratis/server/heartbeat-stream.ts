@@ -64,6 +64,7 @@ export class HeartbeatStream {
     this.#stream ??= this.#open({
       onReply: (reply) => this.#onReply(reply),
       onDrain: () => this.#onDrain(),
+      onMoveRequested: () => this.#onMoveRequested(),
       onEnd: (failed, clean, status) => this.#onEnd(failed, clean, status),
     });
     const share = new Share(this, groupId.bytes, listener);
@@ -98,6 +99,15 @@ export class HeartbeatStream {
       share.isWaiting = false;
       share.listener.onDrain();
     }
+  }
+
+  /** Every group joins a new stream. Heartbeats in flight arrive, but their replies are dropped. */
+  #onMoveRequested(): void {
+    const shares = this.#shares.values();
+    this.#shares.clear();
+    this.#stream?.halfClose();
+    this.#stream = undefined;
+    for (const share of shares) share.listener.onMoveRequested?.();
   }
 
   /** Call ids are per group, so the failed request cannot be identified. */

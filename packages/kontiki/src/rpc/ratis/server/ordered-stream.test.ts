@@ -30,6 +30,8 @@ class Fixture {
   readonly submitted: { request: RaftClientRequest; sink: ReplySink }[] = [];
   readonly sent: RaftClientReply[] = [];
   status: RpcStatus | undefined;
+  /** The type of the next requests. */
+  type: RaftClientRequest['type'] = { kind: 'write', replication: 0 };
   readonly ended: OrderedStream[] = [];
   readonly stream: OrderedStream;
 
@@ -59,6 +61,7 @@ class Fixture {
   }
 
   receive(seqNum: number, isFirst = false, groupId = GROUP, message = new Uint8Array(0)): void {
+    const { type } = this;
     const request: RaftClientRequest = {
       clientId: CLIENT,
       serverId: 'n0',
@@ -68,7 +71,7 @@ class Fixture {
       repliedCallIds: [],
       timeoutMs: 0,
       message,
-      type: { kind: 'write', replication: 0 },
+      type,
       slidingWindowEntry: { seqNum, isFirst },
       routingTable: undefined,
       spanContext: undefined,
@@ -290,4 +293,33 @@ test('a message that is not a request ends the stream without an exception type'
   f.stream.onMessage(Uint8Array.of(0xff, 0xff, 0xff));
   assert.equal(f.status?.code, StatusCode.UNKNOWN);
   assert.deepEqual(f.status?.metadata, {});
+});
+
+test('a stream that must move answers what it has submitted, and submits nothing more', () => {
+  const f = new Fixture();
+  f.receive(1, true);
+  f.receive(2);
+  f.stream.onMoveRequested();
+  f.receive(3);
+  f.respond(1);
+  assert.equal(f.status, undefined);
+  f.respond(2);
+  assert.deepEqual(f.submittedCalls, [101, 102]);
+  assert.deepEqual(f.sentCalls, [101, 102]);
+  assert.equal(f.status!.code, StatusCode.OK);
+});
+
+test('a stream moves only between the multi-part messages that it carries', () => {
+  const f = new Fixture();
+  const part = (seqNum: number, endOfRequest: boolean) => {
+    f.type = { kind: 'messageStream', streamId: 5, messageId: seqNum - 1, endOfRequest };
+    f.receive(seqNum, seqNum === 1);
+    f.respond(seqNum);
+  };
+  part(1, false);
+  f.stream.onMoveRequested();
+  part(2, false);
+  assert.equal(f.status, undefined);
+  part(3, true);
+  assert.equal(f.status!.code, StatusCode.OK);
 });

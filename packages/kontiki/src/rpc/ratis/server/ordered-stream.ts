@@ -15,6 +15,7 @@ import {
 import type { RaftGroupId } from '../../../protocol/ids.js';
 import type { RaftClientReply, RaftClientRequest } from '../../../protocol/requests.js';
 import { OK_STATUS, type ServerStream, type StreamListener } from '../../transport.js';
+import { OpenMessages } from '../open-messages.js';
 import { lastingReply, type RaftServerHandler, type ReplySink } from './handler.js';
 import { LentMessages } from './lent-messages.js';
 import { ReadLimiter } from './read-limiter.js';
@@ -111,6 +112,8 @@ export class OrderedStream implements StreamListener {
   #halfClosed = false;
   /** True after a request was rejected for a retry: no later request may be executed. */
   #isRefusing = false;
+  readonly #openMessages = new OpenMessages();
+  #isMoveRequested = false;
   #isOver = false;
 
   constructor(
@@ -154,6 +157,16 @@ export class OrderedStream implements StreamListener {
     if (this.#isOver) return;
     this.#halfClosed = true;
     for (const request of this.#takeUnreachable()) this.#send(this.#closedReply(request));
+    this.#finishIfDone();
+  }
+
+  /**
+   * The client is one that keeps its stream after a GOAWAY, such as Ratis'. The submitted requests
+   * get their replies, no further one is submitted, and then the stream is completed. The client
+   * sends the other requests again on a new connection, in their order (spec: wire-grpc 5.6).
+   */
+  onMoveRequested(): void {
+    this.#isMoveRequested = true;
     this.#finishIfDone();
   }
 
@@ -235,6 +248,7 @@ export class OrderedStream implements StreamListener {
   /** The fast path: most requests arrive in order and there is capacity for them. */
   #canSubmitNow(seqNum: number, request: RaftClientRequest): boolean {
     if (seqNum !== this.#next || this.#waiting.size > 0 || this.#processing) return false;
+    if (this.#mustMove) return false;
     return !this.#isOver && !this.#isRefusing && this.#readLimiter.admits(request);
   }
 
@@ -266,7 +280,7 @@ export class OrderedStream implements StreamListener {
     while (this.#next !== undefined && !this.#isOver && !this.#isRefusing) {
       const request = this.#waiting.get(this.#next);
       if (request === undefined) return true;
-      if (!this.#readLimiter.admits(request)) return false;
+      if (this.#mustMove || !this.#readLimiter.admits(request)) return false;
       this.#waiting.delete(this.#next);
       this.#countWaiting(-request.message.length);
       this.#submit(this.#next, request);
@@ -274,7 +288,12 @@ export class OrderedStream implements StreamListener {
     return true;
   }
 
+  get #mustMove(): boolean {
+    return this.#isMoveRequested && this.#openMessages.isEmpty;
+  }
+
   #submit(seqNum: number, request: RaftClientRequest): void {
+    this.#openMessages.track(request.type);
     this.#next = seqNum + 1;
     const slot = new Slot(this, this.#readLimiter.enter(request), loanOf(request.message));
     this.#slots.push(slot);
@@ -339,6 +358,7 @@ export class OrderedStream implements StreamListener {
   }
 
   #finishIfDone(): void {
+    if (this.#mustMove && this.#slots.length === 0) this.complete();
     if (this.#slots.length > 0 || this.#waiting.size > 0 || this.#isOver) return;
     if (!this.#halfClosed && !this.#isRefusing) return;
     this.#over();
@@ -349,6 +369,7 @@ export class OrderedStream implements StreamListener {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#slots.takeFrom(0);
+    for (const { message } of this.#waiting.values()) loanOf(message)?.release();
     this.#waiting.clear();
     this.#countWaiting(-this.#waitingBytes);
     this.#all.ended(this);

@@ -54,7 +54,7 @@ const RECONNECT_INTERVAL_MS = 1_000;
  */
 export class PeerStubs {
   readonly address: string;
-  readonly #main: RpcChannel;
+  readonly #main: ReplaceableChannel;
   readonly #calls: RpcChannel;
   readonly #heartbeats: RpcChannel;
   readonly #heartbeatStream: HeartbeatStream;
@@ -75,7 +75,7 @@ export class PeerStubs {
   ) {
     this.address = address;
     this.#nowMs = settings.nowMs;
-    const open = (channelOptions: ChannelOptions): RpcChannel => {
+    const open = (channelOptions: ChannelOptions): ReplaceableChannel => {
       const channel = new ReplaceableChannel(() =>
         transport.createChannel(address, channelOptions),
       );
@@ -96,11 +96,12 @@ export class PeerStubs {
 
   /**
    * Opens a group's stream for its entries, and for its heartbeats if there is no heartbeat
-   * connection. All streams of a group use the same connection until `releaseAppends`.
+   * connection. A group keeps its connection until `releaseAppends`, or until the listener of its
+   * stream is asked to move.
    */
   openAppendStream(groupId: RaftGroupId, listener: AppendStreamListener): AppendSender {
     this.resetBackoff();
-    return this.#appends.of(groupId).open(listener);
+    return this.#appends.open(groupId, listener);
   }
 
   /** The group has no more entries for this peer. */
@@ -128,6 +129,11 @@ export class PeerStubs {
       },
       route.identity,
     );
+  }
+
+  /** The number of connections on which groups send entries. */
+  get appendConnectionCount(): number {
+    return this.#appends.usedCount;
   }
 
   /** True when heartbeats have their own connection. */
@@ -195,8 +201,9 @@ export class PeerStubs {
   }
 
   /** A reply to an append of this group counted. */
-  served(groupId: RaftGroupId): void {
+  served(groupId: RaftGroupId, nowMs: number): void {
     this.#servedGroup = groupId;
+    this.#appends.review(nowMs);
   }
 
   close(graceMs: number): void {

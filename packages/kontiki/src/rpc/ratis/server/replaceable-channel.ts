@@ -23,6 +23,10 @@ export class ReplaceableChannel implements RpcChannel {
     return this.#earlierConnects + (this.#channel.connects ?? 0);
   }
 
+  get load(): RpcChannel['load'] {
+    return this.#channel.load;
+  }
+
   /** Replaces the connections, which aborts open streams and calls. Does nothing after `close`. */
   replace(): void {
     const old = this.#channel;

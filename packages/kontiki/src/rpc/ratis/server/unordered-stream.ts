@@ -59,6 +59,8 @@ export class UnorderedStream implements StreamListener {
   #paused = false;
   #outstanding = 0;
   #halfClosed = false;
+  /** True if the stream has had no request since the last `onMoveRequested`. */
+  #isIdleSinceMove = false;
   #isOver = false;
 
   constructor(stream: ServerStream, handler: RaftServerHandler, encoder: ReplyEncoder) {
@@ -74,6 +76,7 @@ export class UnorderedStream implements StreamListener {
 
   onMessage(message: Uint8Array): void {
     if (this.#isOver) return;
+    this.#isIdleSinceMove = false;
     try {
       const request = clientRequestFromWire(decodeClientRequest(message));
       this.#waiting.push(this.#lent.ofClient(message, request));
@@ -87,6 +90,16 @@ export class UnorderedStream implements StreamListener {
   onHalfClose(): void {
     this.#halfClosed = true;
     this.#finishIfDone();
+  }
+
+  /**
+   * The client is one that keeps its stream after a GOAWAY, such as Ratis'. The stream is completed
+   * only if it is idle from one call to the next, so a stream in use stays where it is.
+   */
+  onMoveRequested(): void {
+    const isIdle = this.#outstanding + this.#waiting.length === 0;
+    if (isIdle && this.#isIdleSinceMove) this.onHalfClose();
+    this.#isIdleSinceMove = isIdle;
   }
 
   onDrain(): void {

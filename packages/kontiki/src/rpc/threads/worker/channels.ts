@@ -55,6 +55,17 @@ export class ThreadChannels {
       case ToThread.RESET_BACKOFF:
         this.#channels.get(record[1])?.grpc.resetBackoff();
         break;
+      case ToThread.CONNECT:
+        this.#channels.get(record[1])?.grpc.connect();
+        break;
+      case ToThread.GIVE_UP_STREAMS:
+        this.#channels.get(record[1])?.grpc.giveUpStreams();
+        break;
+      case ToThread.REPORT_LOAD:
+        for (const [id, { grpc }] of this.#channels) {
+          this.#outbox.add([FromThread.CHANNEL_TRAFFIC, id, grpc.bulkBytesPerSecond]);
+        }
+        break;
       case ToThread.CLOSE_CHANNEL:
         this.#close(record[1], record[2]);
         break;

@@ -1,5 +1,7 @@
 import type { Logger, LogLevel } from '../../../common/logger.js';
 import type { Runtime, Timers } from '../../../common/runtime.js';
+import { busyMeter } from '../../../runtime/machine.js';
+import { GrpcServer } from '../../grpc/server.js';
 import { INBOUND_MEMORY_BYTES } from '../../grpc/server-connections.js';
 import { GrpcTransport } from '../../grpc/transport.js';
 import { MessagePool } from '../../message-pool.js';
@@ -35,6 +37,7 @@ export class EventLoopThread {
   readonly #pool: MessagePool;
   readonly #port: BoundedPort;
   readonly #isAborted: Int32Array;
+  readonly #busy = busyMeter();
 
   constructor(port: BatchPort, runtime: Runtime, data: ThreadData) {
     const { timers } = runtime;
@@ -42,13 +45,22 @@ export class EventLoopThread {
     this.#isAborted = new Int32Array(data.isAborted);
     this.#port = new BoundedPort(port, data.received);
     this.#outbox = new Outbox(this.#port, timers, PACKETS, () => this.#channels.reportStates());
-    const logger = threadLogger(this.#outbox, data.logLevels);
     this.#pool = new MessagePool(timers, true);
-    const transport = new GrpcTransport({ runtime, logger, pool: this.#pool });
+    const transport = new GrpcTransport({ runtime, pool: this.#pool });
     const standIns = new StandIns(data.presence, data.standInMs, runtime);
     this.#streams = new SocketStreams(this.#outbox, standIns);
     this.#channels = new ThreadChannels(transport, this.#streams, this.#outbox, runtime.clock);
-    this.#servers = new ThreadServers(transport, this.#streams, this.#outbox);
+    this.#servers = new ThreadServers(
+      (id, options) =>
+        new GrpcServer(
+          options,
+          runtime,
+          threadLogger(this.#outbox, id, data.logLevels),
+          this.#pool,
+        ),
+      this.#streams,
+      this.#outbox,
+    );
   }
 
   /** Returns false when no more records follow. */
@@ -72,6 +84,7 @@ export class EventLoopThread {
       this.#streams.execute(record, messages);
       this.#channels.execute(record);
       this.#servers.execute(record);
+      if (record[0] === ToThread.REPORT_LOAD) this.#outbox.add([FromThread.LOAD, this.#busy()]);
     }
     return true;
   }
@@ -97,13 +110,17 @@ export class EventLoopThread {
   }
 }
 
-/** A logger that forwards log lines to the main thread. */
-function threadLogger(outbox: Outbox<FromThreadRecord>, levels: readonly LogLevel[]): Logger {
+/** A logger that forwards the log lines of a server to the main thread. */
+function threadLogger(
+  outbox: Outbox<FromThreadRecord>,
+  server: number,
+  levels: readonly LogLevel[],
+): Logger {
   return {
     isEnabled: (level) => levels.includes(level),
     log: (level, message, fields) => {
       if (!levels.includes(level)) return;
-      outbox.add([FromThread.LOG, level, message, fields && packFields(fields)]);
+      outbox.add([FromThread.LOG, server, level, message, fields && packFields(fields)]);
     },
   };
 }

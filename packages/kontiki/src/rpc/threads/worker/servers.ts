@@ -2,8 +2,12 @@ import type { Socket } from 'node:net';
 import { toError } from '../../../common/errors.js';
 import type { GrpcServer } from '../../grpc/server.js';
 import { GrpcServerStream } from '../../grpc/server-stream.js';
-import type { GrpcTransport } from '../../grpc/transport.js';
-import type { ServerStream, StreamListener, TransportLimits } from '../../transport.js';
+import type {
+  ServerOptions,
+  ServerStream,
+  StreamListener,
+  TransportLimits,
+} from '../../transport.js';
 import type { Outbox } from '../outbox.js';
 import { packError } from '../packed-errors.js';
 import {
@@ -21,17 +25,20 @@ interface Server {
   readonly limits: TransportLimits;
   /** Never rejects. */
   opening?: Promise<void>;
+  isRetiring?: boolean;
 }
+
+type CreateServer = (id: number, options: ServerOptions) => GrpcServer;
 
 /** The servers of the thread. */
 export class ThreadServers {
-  readonly #transport: GrpcTransport;
+  readonly #create: CreateServer;
   readonly #streams: SocketStreams;
   readonly #outbox: Outbox<FromThreadRecord>;
   readonly #servers = new Map<number, Server>();
 
-  constructor(transport: GrpcTransport, streams: SocketStreams, outbox: Outbox<FromThreadRecord>) {
-    this.#transport = transport;
+  constructor(create: CreateServer, streams: SocketStreams, outbox: Outbox<FromThreadRecord>) {
+    this.#create = create;
     this.#streams = streams;
     this.#outbox = outbox;
   }
@@ -40,7 +47,7 @@ export class ThreadServers {
     switch (record[0]) {
       case ToThread.SERVER: {
         const [, id, options] = record;
-        const grpc = this.#transport.createServer(options);
+        const grpc = this.#create(id, options);
         this.#servers.set(id, { grpc, limits: options.limits });
         break;
       }
@@ -58,6 +65,21 @@ export class ThreadServers {
       case ToThread.SERVER_TLS:
         this.#servers.get(record[1])?.grpc.updateTls(record[2]);
         break;
+      case ToThread.REQUEST_MOVE:
+        this.#servers.get(record[1])?.grpc.requestMove(record[2]);
+        break;
+      case ToThread.LIMIT_CONNECTIONS:
+        this.#servers.get(record[1])?.grpc.limitConnections(record[2]);
+        break;
+      case ToThread.RETIRE_SERVER: {
+        const server = this.#servers.get(record[1]);
+        if (server !== undefined) server.isRetiring = true;
+        server?.grpc.stopAccepting();
+        break;
+      }
+      case ToThread.REPORT_LOAD:
+        for (const [id, server] of this.#servers) this.#report(id, server);
+        break;
       case ToThread.CLOSE_SERVER:
         void this.#close(record[1], record[2]);
         break;
@@ -67,6 +89,14 @@ export class ThreadServers {
 
   abort(): void {
     for (const { grpc } of this.#servers.values()) grpc.abort();
+  }
+
+  /** A retiring server repeats its request, which ends the idle streams of Ratis' clients. */
+  #report(id: number, { grpc, isRetiring }: Server): void {
+    this.#outbox.add([FromThread.SERVER_TRAFFIC, id, grpc.traffic]);
+    if (isRetiring !== true) return;
+    if (grpc.socketCount > 0) grpc.requestMove();
+    else void this.#close(id, 0);
   }
 
   #addMethods(id: number, paths: readonly string[], areCalls: boolean): void {

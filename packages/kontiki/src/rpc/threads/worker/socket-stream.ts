@@ -148,6 +148,10 @@ export class SocketStream implements StreamListener, WriteListener {
     this.#post([FromThread.HALF_CLOSED, this.#id]);
   }
 
+  onMoveRequested(): void {
+    this.#post([FromThread.MOVE_REQUESTED, this.#id]);
+  }
+
   onEnd(status: RpcStatus): void {
     this.#post([FromThread.ENDED, this.#id, packStatus(status)]);
     if (this.#server === undefined) this.#finish();

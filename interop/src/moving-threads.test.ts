@@ -1,0 +1,67 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { replaceSharedPool } from 'kontiki/internal';
+import { MixedCluster } from './mixed-cluster.js';
+
+const LARGE = '.'.repeat(40_000);
+
+/** Kontiki's members run in this process, whose main thread is as busy as the test says. */
+const machine = { isBusy: false };
+const pool = replaceSharedPool({
+  ...{ threadsMax: 2, checkMs: 50, spareCores: () => 8, processCores: () => 0 },
+  mainBusy: () => Number(machine.isBusy),
+  threadBusy: () => (machine.isBusy ? 0.5 : 0),
+});
+
+describe('threads that start and end under the writes of a java client', () => {
+  for (const kinds of [
+    ['kontiki', 'java', 'kontiki'],
+    ['java', 'kontiki', 'kontiki'],
+  ] as const) {
+    it(`fail no write and cause no election in a group that ${kinds[0]} leads`, async () => {
+      const cluster = await MixedCluster.start({ kinds, leader: 'm0', tls: true });
+      try {
+        assert.equal(await cluster.waitForLeader(), 'm0');
+        const client = await cluster.client('java', 'm0', { attempts: 5 });
+        const sent: string[] = [];
+        const write = async (padding: string): Promise<void> => {
+          const prefix = `${padding}${sent.length}-`;
+          for (const [at, answer] of (await client.sendMany(prefix, 4)).entries()) {
+            assert.match(answer, /^\d+$/);
+            sent.push(`${prefix}${at}`.replace(LARGE, ''));
+          }
+          await sleep(100);
+        };
+        const writeUntil = (what: string, padding: string, isTrue: () => boolean) =>
+          cluster.waitFor(what, () => write(padding).then(() => isTrue() || undefined));
+        await write('');
+        const { term } = await cluster.waitForAgreement();
+
+        machine.isBusy = true;
+        const movedFlows = () => pool.flows().filter(({ thread }) => thread !== undefined);
+        await writeUntil('java on a thread', LARGE, () =>
+          movedFlows().some((one) => one.costsRetry),
+        );
+        await writeUntil(
+          'all traffic on threads',
+          LARGE,
+          () => movedFlows().length === pool.flows().length,
+        );
+        machine.isBusy = false;
+        await writeUntil('no thread', '', () => pool.threadCount === 0);
+        await write(LARGE);
+
+        const agreement = await cluster.waitForAgreement();
+        assert.equal(agreement.term, term);
+        assert.deepEqual(
+          agreement.records.map((record) => record.replace(LARGE, '')),
+          sent,
+        );
+      } finally {
+        machine.isBusy = false;
+        await cluster.close();
+      }
+    });
+  }
+});

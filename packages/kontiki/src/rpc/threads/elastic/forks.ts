@@ -1,0 +1,45 @@
+/**
+ * Before Node 24.24, each thread gets its copy of a listening socket through a child process. While
+ * Linux forks that child, it copies the page tables, and all threads of this process stand still.
+ */
+import { toError } from '../../../common/errors.js';
+import type { MovableContext } from './pool-member.js';
+
+/** The pause of one fork for each gigabyte of resident memory, as measured on a 2 GHz core. */
+const PAUSE_MS_PER_GB = 40;
+/** The time between two forks, beyond twice their pause, in which heartbeats can be sent. */
+const GAP_MS = 50;
+
+/** Waits for all promises, and returns the error of the first one that was rejected. */
+export async function firstFailureOf(all: readonly Promise<void>[]): Promise<Error | undefined> {
+  const failure = (await Promise.allSettled(all)).find((result) => result.status === 'rejected');
+  return failure && toError(failure.reason);
+}
+
+/**
+ * Starts steps that each fork once, so far apart that their pauses do not add up. Starts none if a
+ * single pause could cause an election. Returns the first failure, or the reason for not starting.
+ */
+export async function runForks(
+  steps: readonly (() => Promise<void>)[],
+  { runtime, pauseMsMax }: Pick<MovableContext, 'runtime' | 'pauseMsMax'>,
+  isCancelled: () => boolean,
+  residentBytes: number = process.memoryUsage.rss(),
+): Promise<Error | undefined> {
+  const pauseMs = Math.round((PAUSE_MS_PER_GB * residentBytes) / 1e9);
+  if (pauseMs > pauseMsMax) {
+    return new Error(
+      `starting a child process would pause this large process for about ${pauseMs} ms, which ` +
+        'is more than half of raft.server.rpc.timeout.min',
+    );
+  }
+  const results: Promise<Error | undefined>[] = [];
+  for (const step of steps) {
+    if (results.length > 0) {
+      await new Promise<void>((resolve) => runtime.timers.schedule(GAP_MS + 2 * pauseMs, resolve));
+    }
+    if (isCancelled()) break;
+    results.push(firstFailureOf([step()]));
+  }
+  return (await Promise.all(results)).find((failure) => failure !== undefined);
+}

@@ -1,0 +1,102 @@
+/** What this process may use of its machine, and how much of that is in use. */
+import { readFileSync } from 'node:fs';
+import { availableParallelism, cpus, totalmem } from 'node:os';
+import posix from 'node:path/posix';
+import { performance } from 'node:perf_hooks';
+
+function textOf(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    // Such a file exists only on Linux, and only where that limit can be set.
+    return '';
+  }
+}
+
+export interface Means {
+  readonly cores: number;
+  readonly memoryBytes: number;
+}
+
+/** The least CPU quota and memory limit of this process's control group and those above it. */
+export function controlGroupLimits(read = textOf): Means {
+  const positive = (value: number): number => (value > 0 ? value : Number.POSITIVE_INFINITY);
+  const groups = read('/proc/self/cgroup');
+  /** Version 1 has a tree for each controller. The one tree of version 2 has no name. */
+  const least = (tree: string, limit: (file: (name: string) => string) => number): number => {
+    const [, own = '/'] =
+      new RegExp(`^\\d+:(?:.*,)?${tree}(?:,.*)?:(/.*)$`, 'm').exec(groups) ?? [];
+    let found = Number.POSITIVE_INFINITY;
+    for (let group = posix.normalize(own); ; group = posix.dirname(group)) {
+      const folder = posix.join('/sys/fs/cgroup', tree, group);
+      found = Math.min(found, positive(limit((name) => read(posix.join(folder, name)))));
+      if (group === '/') return found;
+    }
+  };
+  const ratio = ([quota, period]: string[]): number => Number(quota) / Number(period);
+  return {
+    cores: Math.min(
+      least('', (file) => ratio(file('cpu.max').split(' '))),
+      least('cpu', (file) => ratio([file('cpu.cfs_quota_us'), file('cpu.cfs_period_us')])),
+    ),
+    memoryBytes: Math.min(
+      least('', (file) => Number(file('memory.max'))),
+      least('', (file) => Number(file('memory.high'))),
+      least('memory', (file) => Number(file('memory.limit_in_bytes'))),
+    ),
+  };
+}
+
+/** What this process may use of its machine. */
+export function machineMeans(): Means {
+  const { cores, memoryBytes } = controlGroupLimits();
+  return {
+    cores: Math.min(cores, availableParallelism()),
+    memoryBytes: Math.min(memoryBytes, totalmem()),
+  };
+}
+
+/** Each call returns the part of the time since the last call in which this thread did not wait. */
+export function busyMeter(): () => number {
+  let last = performance.eventLoopUtilization();
+  return () => {
+    const before = last;
+    last = performance.eventLoopUtilization();
+    return performance.eventLoopUtilization(last, before).utilization || 0;
+  };
+}
+
+/** Each call returns the CPU time of the process since the last call, in cores. */
+export function processCoresMeter(): () => number {
+  let last = { atMs: performance.now(), usage: process.cpuUsage() };
+  return () => {
+    const before = last;
+    last = { atMs: performance.now(), usage: process.cpuUsage() };
+    const usedUs = last.usage.user + last.usage.system - before.usage.user - before.usage.system;
+    return usedUs / 1_000 / (last.atMs - before.atMs) || 0;
+  };
+}
+
+/**
+ * Each call returns the cores that were idle since the last call, as far as the process's quota of
+ * `allowedCores` would let it use them.
+ */
+export function spareCoresMeter(allowedCores: number): () => number {
+  const usedCores = processCoresMeter();
+  let last = { idle: 0, total: 0 };
+  return () => {
+    const all = cpus().map(({ times }) => times);
+    const before = last;
+    last = {
+      idle: all.reduce((sum, { idle }) => sum + idle, 0),
+      total: all.reduce((sum, one) => sum + one.idle + one.user + one.nice + one.sys + one.irq, 0),
+    };
+    const allowed = allowedCores - usedCores();
+    // Some sandboxes report no times.
+    if (last.total <= before.total) return allowed;
+    return Math.min(
+      allowed,
+      (all.length * (last.idle - before.idle)) / (last.total - before.total),
+    );
+  };
+}
