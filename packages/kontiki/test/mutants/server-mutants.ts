@@ -3,6 +3,13 @@ import type { Mutant } from './mutant.js';
 /** Bugs outside the engine, which only the simulator of whole servers runs. */
 export const SERVER_MUTANTS: readonly Mutant[] = [
   {
+    title: 'move to a new stream with entries in flight',
+    consequence: 'entries that overtake each other when a connection changes its thread',
+    source: 'server/replication/appender.ts',
+    from: 'if (this.#isMoving && this.#inflight === 0)',
+    to: 'if (this.#isMoving)',
+  },
+  {
     title: 'read without a read index',
     consequence: 'stale reads from a follower',
     source: 'server/read/read-requests.ts',

@@ -6,6 +6,7 @@ import { CLIENT_WAYS, type ClientHabits, type ClientWay } from './clients/sim-cl
 import type { DiskSpeed } from './disk/sim-disk.js';
 import { FAULTS, type PlannedFault } from './faults/index.js';
 import { MISTAKES } from './faults/mistakes.js';
+import { MOVE_FAULTS } from './faults/move-faults.js';
 import { NETWORK_FAULTS } from './faults/network-faults.js';
 import { TIMED_FAULTS } from './faults/timed-faults.js';
 import type { ClockFault } from './time/sim-process.js';
@@ -89,6 +90,7 @@ const SERIES: readonly FaultSeries[] = [
   { names: Object.keys(MISTAKES), percent: 30, forMs: 1_500, gapMs: 1_500 },
   // A timed fault spends most of its duration waiting, and so needs hardly a gap.
   { names: Object.keys(TIMED_FAULTS), percent: 15, forMs: 1_000, gapMs: 100 },
+  { names: Object.keys(MOVE_FAULTS), percent: 15, forMs: 1, gapMs: 200 },
 ];
 
 /** Reads served from the current state, which may include unacknowledged writes. */

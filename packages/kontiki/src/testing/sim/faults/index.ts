@@ -3,6 +3,7 @@ import type { Fault } from './fault.js';
 import { LIFE } from './life.js';
 import { MACHINE_FAULTS } from './machine-faults.js';
 import { MISTAKES } from './mistakes.js';
+import { MOVE_FAULTS } from './move-faults.js';
 import { NETWORK_FAULTS } from './network-faults.js';
 import { PROCESS_FAULTS } from './process-faults.js';
 import { TIMED_FAULTS } from './timed-faults.js';
@@ -16,6 +17,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   ...LIFE,
   ...MISTAKES,
   ...TIMED_FAULTS,
+  ...MOVE_FAULTS,
 };
 
 export type { Fault, FaultContext, PlannedFault } from './fault.js';

@@ -11,6 +11,7 @@ import { Departures } from './departures.js';
 import { mixedHistories } from './histories.js';
 import { LeaderWatch, voterSets } from './leader-watch.js';
 import { MemberWatch } from './member-watch.js';
+import { MoveWatch } from './move-watch.js';
 import type { ReadTruth } from './read-beliefs.js';
 import type { GroupKnowledge } from './replication-watch.js';
 import { TransferWatch } from './transfer-watch.js';
@@ -25,6 +26,7 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
   readonly claims = new ClientClaims(this.agreed, (id) => this.#servedRead(id));
   readonly departures = new Departures();
   readonly #transfers = new TransferWatch();
+  readonly #moves = new MoveWatch();
   readonly #watches = new Map<string, MemberWatch>();
   readonly #watchNamed = (id: string): MemberWatch | undefined => this.#watches.get(id);
   /** The checkers of the current leaders. */
@@ -110,6 +112,7 @@ export class GroupWatch implements GroupKnowledge, ReadTruth {
   /** Called when any process sends a message. */
   sends(message: Departure): void {
     this.violation ??= mixedHistories(message) ?? this.#transfers.check(message);
+    this.violation ??= this.#moves.check(message);
     const watch = this.#watches.get(message.from.host);
     if (watch?.member.process === message.from) watch.sends(message);
   }

@@ -170,6 +170,16 @@ export class SimNetwork {
     return count;
   }
 
+  /** Asks one end of each stream from or to `host` to move. Returns the number of streams. */
+  requestMoves(host: string, end: 'client' | 'server'): number {
+    const streams = [...this.#streams].filter(
+      ({ clientProcess, serverProcess }) =>
+        serverProcess?.host === host || (end === 'client' && clientProcess.host === host),
+    );
+    for (const stream of streams) stream.requestMove(end);
+    return streams.length;
+  }
+
   /**
    * Called when a process dies. Its operating system notifies the peers, unless the whole machine
    * is down; then they notice only by the lack of replies.

@@ -40,6 +40,7 @@ export interface Departure {
   readonly bytes: Uint8Array;
   /** The first request of its stream: for a unary call, the one that a reply is for. */
   readonly request: Uint8Array;
+  readonly stream: Pick<SimStream, 'isMoving'>;
 }
 
 /** Options of a SimStream. */
@@ -80,6 +81,8 @@ export class SimStream {
   #onHandlerError: ((error: Error) => void) | undefined;
   #firstRequest: Uint8Array | undefined;
   #isHalfClosed = false;
+  #wasAskedToMove = false;
+  #isCancelled = false;
   /** Whether the server may still send. */
   #isServed = true;
   readonly #onClientOver: (() => void)[] = [];
@@ -135,6 +138,25 @@ export class SimStream {
 
   get isClientOver(): boolean {
     return this.#clientListener === undefined;
+  }
+
+  /** True if the client was asked to move, and the stream has not broken since. */
+  get isMoving(): boolean {
+    return this.#wasAskedToMove && !this.#isCancelled && !this.isClientOver;
+  }
+
+  /** See `StreamListener.onMoveRequested`. */
+  requestMove(end: 'client' | 'server'): void {
+    const { loop } = this.#options;
+    const notify = (listener: StreamListener) => listener.onMoveRequested?.();
+    if (end === 'server') {
+      loop.after(0, 'turn', this.serverProcess, () => this.#guardServer(notify));
+      return;
+    }
+    loop.after(0, 'turn', this.clientProcess, () => {
+      this.#wasAskedToMove ||= !this.#isHalfClosed;
+      this.#guardClient(notify);
+    });
   }
 
   /** Accepts the stream on the server. */
@@ -198,6 +220,7 @@ export class SimStream {
 
   /** Cancels the stream on the client, which is notified in a later event-loop tick. */
   cancel(): void {
+    this.#isCancelled = true;
     this.#leaveLater(local(StatusCode.CANCELLED, 'cancelled by this end'));
   }
 
@@ -259,7 +282,7 @@ export class SimStream {
     if (isRequest) this.#firstRequest ??= bytes;
     const request = this.#firstRequest;
     if (from !== undefined && request !== undefined) {
-      observeSent?.({ from, to, path, isRequest, bytes, request });
+      observeSent?.({ from, to, path, isRequest, bytes, request, stream: this });
     }
     return pipe.push({ kind: 'message', bytes });
   }
