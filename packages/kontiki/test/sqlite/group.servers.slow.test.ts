@@ -147,10 +147,27 @@ testDrivers(
     );
     const { out, err } = await group.command('member', 'resync', 'n1');
     assert.match(out, /^n1 has the state of n[02]/, err);
-    assert.equal(await notes.countAt('n1'), 3);
     await eventually('all agree', async () => !/differs/.test(await doctor()));
+    await eventually('n1 serves again', async () => (await notes.countAt('n1')) === 3);
   },
 );
+
+testDrivers('a member whose file was changed replaces its state by itself', async (driver, t) => {
+  const group = await groupOf(t, driver, 3);
+  const notes = await group.connect();
+  await notes.add(['a', 'b']);
+  await eventually('n1 has them', async () => (await notes.countAt('n1')) === 2);
+  await notes.raft.snapshotManagement('n1').create(30_000, { force: true });
+  const byHand = loadDriver(driver).open(group.databaseOf('n1'));
+  byHand.exec("DELETE FROM notes WHERE text = 'a'");
+  byHand.close();
+  await notes.add(['c']);
+  const refuses = async () => /NotLeader/.test(String(await notes.countAt('n1')));
+  await eventually('n1 stops serving', refuses, 300_000);
+  assert.equal(await notes.count(), 3);
+  await eventually('n1 serves again', async () => (await notes.countAt('n1')) === 3, 120_000);
+  assert.ok(readdirSync(group.rootOf('n1')).includes('sm.before-resync'));
+});
 
 testDrivers('an online backup holds a verified copy, and restores', async (driver, t) => {
   const group = await groupOf(t, driver, 1);

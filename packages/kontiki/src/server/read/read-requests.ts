@@ -228,7 +228,7 @@ export class ReadRequests {
       // The client may know no other server than this one, which may have left the group.
       const reply = replies.exception(request, failure);
       sink.onReply({ ...reply, commitInfos: commitInfos.listOfAll });
-    } else if (index <= this.#hooks.readableIndex()) {
+    } else if (index <= this.#hooks.appliedIndex()) {
       this.#queryLinearizable(request, sink);
     } else {
       this.#waitApplied(request, sink, index);
@@ -270,7 +270,21 @@ export class ReadRequests {
   /** Serves a linearizable read. Later reads must not observe an older state. */
   #queryLinearizable(request: RaftClientRequest, sink: ReplySink): void {
     this.#hooks.base.onRead();
-    this.#query(request, sink);
+    const index = this.#hooks.appliedIndex();
+    const isCompared = index <= this.#hooks.readableIndex();
+    this.#query(request, isCompared ? sink : this.#onceCompared(request, sink, index));
+  }
+
+  /** Holds a result back until the outcomes up to `index` are known to be those of the leader. */
+  #onceCompared(request: RaftClientRequest, sink: ReplySink, index: number): ReplySink {
+    return {
+      onFailure: (error) => sink.onFailure(error),
+      onReply: (reply) => {
+        const send = (): void => sink.onReply(this.#hooks.refusal(request) ?? reply);
+        if (index <= this.#hooks.readableIndex()) send();
+        else this.#whenApplied(request, sink, index, send);
+      },
+    };
   }
 
   #query(request: RaftClientRequest, sink: ReplySink): void {

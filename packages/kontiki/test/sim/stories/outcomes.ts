@@ -47,10 +47,13 @@ async function startLedgers(stage: Stage) {
   await stage.start(create, SHORT_LOG, stage.pick([undefined, undefined, [1, 0, 0]]));
   const client = stage.client();
   const written = { count: 0 };
-  const stop = stage.repeat(stage.pick([20, 300]), async () => {
+  const write = async (delayMs: number): Promise<void> => {
+    await new Promise<void>((resolve) => stage.user.timers.schedule(delayMs, resolve));
     await client.async().send(ledger.encode('add'));
     written.count++;
-  });
+  };
+  // Among writes in flight, a follower can learn of a commit before the leader has its outcome.
+  const stop = stage.repeat(stage.pick([200, 500]), () => Promise.all([0, 2, 4, 6, 8].map(write)));
   await stage.sleep(6000);
   const spoil = async ({ id }: SimMember): Promise<number> => {
     const fault = { fromIndex: (await stage.whenLed()).division!.commitIndex + 3 };
@@ -70,7 +73,7 @@ async function restart(stage: Stage, member: SimMember): Promise<void> {
 /** Reads at one follower between the writes of another client. It must show no lost write. */
 function readAt(stage: Stage, { id }: SimMember): () => Promise<void> {
   const client = stage.client();
-  return stage.repeat(7, async () => {
+  return stage.repeat(1, async () => {
     const reply = await client
       .io()
       .sendReadOnly(ledger.encode('state'), { serverId: id })
@@ -89,9 +92,10 @@ export async function differingOutcomes(stage: Stage): Promise<void> {
   const { faulty, written, stop, spoil } = await startLedgers(stage);
   const leader = await stage.whenLed();
   const wrong = stage.pick(stage.members);
-  const stopReads = wrong === leader ? undefined : readAt(stage, wrong);
+  const readers = wrong === leader ? [] : [1, 2, 3, 4].map(() => readAt(stage, wrong));
   const index = await spoil(wrong);
   await stage.sleep(FOUND_MS);
+  for (const stopReads of readers) await stopReads();
   const isWithdrawn = (): void => {
     const describe = () => `${wrong.id} is ready or leads, and has lost entry ${index}`;
     check(!isReady(wrong) && !wrong.division!.isLeader, 'a differing member withdraws', describe);
@@ -107,7 +111,7 @@ export async function differingOutcomes(stage: Stage): Promise<void> {
   const transfer = stage.client().admin().transferLeadership(wrong.id, 2000);
   await stage.settle('a transfer', Promise.allSettled([transfer]));
   await stage.sleep(25_000);
-  await stopReads?.();
+  check(!wasReplaced(wrong), 'safe replacement', () => `${wrong.id} still has its wrong code`);
   stage.invariants.delete(isWithdrawn);
   faulty.clear();
   await restart(stage, wrong);
