@@ -49,6 +49,7 @@ testDrivers('each other change has another hash', (driver) => {
     'UPDATE t SET b = zeroblob(500) WHERE id = 2',
     'DELETE FROM t WHERE id = 1',
     'DELETE FROM t',
+    ...['a', 'b'].map((last) => `UPDATE t SET b = '${'x'.repeat(200)}${last}'`),
     `INSERT INTO "odd ""one" VALUES ('k', 1)`,
     `INSERT INTO "odd ""one" VALUES ('l', 1)`,
     ...['c0', 'c150', 'c249'].map((column) => `UPDATE wide SET ${column} = 1`),

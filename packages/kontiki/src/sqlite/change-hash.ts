@@ -16,18 +16,19 @@ const TABLES = `
     AND name NOT GLOB 'sqlite_*' AND name NOT GLOB '_kontiki_*'`;
 /** Some builds of SQLite allow a function only 127 arguments. */
 const COLUMNS_MAX = 100;
+/** A longer text is hashed faster as bytes. */
+const SHORT_TEXT = 128;
 
 const FLOAT = new DataView(new ArrayBuffer(8));
 const Tag = { NULL: 1, NUMBER: 2, INTEGER: 3, TEXT: 4, BLOB: 5 } as const;
 
-function mixText(hash: number, text: string): number {
+function mixText(hash: number, whole: string): number {
+  // Node 22 passes a text only up to this character.
+  const end = whole.indexOf('\0');
+  const text = end < 0 ? whole : whole.slice(0, end);
   let mixed = mix(hash, Tag.TEXT);
-  for (let i = 0; i < text.length; i++) {
-    const unit = text.charCodeAt(i);
-    // Node 22 passes a text only up to this character.
-    if (unit === 0) break;
-    mixed = mix(mixed, unit);
-  }
+  if (text.length > SHORT_TEXT) return mixBytes(mixed, Buffer.from(text));
+  for (let i = 0; i < text.length; i++) mixed = mix(mixed, text.charCodeAt(i));
   return mixed;
 }
 

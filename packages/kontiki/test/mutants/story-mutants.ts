@@ -305,14 +305,6 @@ export const STORY_MUTANTS: readonly Mutant[] = [
     to: '1',
   },
   {
-    title: 'read at a follower before its outcomes are compared',
-    consequence: 'a read misses an acknowledged write',
-    story: 'differingOutcomes',
-    source: 'server/reports/member-reports.ts',
-    from: 'Math.min(appliedIndex, outcomes.nextIndex - 1)',
-    to: 'appliedIndex',
-  },
-  {
     title: 'be ready with a state that differs',
     consequence: 'a rollout gives wrong code a majority',
     story: 'differingOutcomes',

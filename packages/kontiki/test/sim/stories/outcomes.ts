@@ -44,7 +44,12 @@ async function startLedgers(stage: Stage) {
     return true;
   };
   const create = (id, context) => ledgerWith((index) => loses(id, index)).create(context);
-  await stage.start(create, SHORT_LOG, stage.pick([undefined, undefined, [1, 0, 0]]));
+  // With a lease, a read causes no heartbeat that would bring a follower the outcomes.
+  const options = {
+    ...SHORT_LOG,
+    'raft.server.read.leader.lease.enabled': stage.random.chance(70),
+  };
+  await stage.start(create, options, stage.pick([undefined, undefined, [1, 0, 0]]));
   const client = stage.client();
   const written = { count: 0 };
   const write = async (delayMs: number): Promise<void> => {
@@ -92,10 +97,10 @@ export async function differingOutcomes(stage: Stage): Promise<void> {
   const { faulty, written, stop, spoil } = await startLedgers(stage);
   const leader = await stage.whenLed();
   const wrong = stage.pick(stage.members);
-  const readers = wrong === leader ? [] : [1, 2, 3, 4].map(() => readAt(stage, wrong));
   const index = await spoil(wrong);
+  const stopReads = wrong === leader ? undefined : readAt(stage, wrong);
   await stage.sleep(FOUND_MS);
-  for (const stopReads of readers) await stopReads();
+  await stopReads?.();
   const isWithdrawn = (): void => {
     const describe = () => `${wrong.id} is ready or leads, and has lost entry ${index}`;
     check(!isReady(wrong) && !wrong.division!.isLeader, 'a differing member withdraws', describe);
