@@ -48,7 +48,10 @@ function withLibrary(entry, library) {
 
 /** The module of the library that holds programs as texts, and the source of each export. */
 export const EMBEDDED = 'sqlite/programs.js';
-const EMBEDDED_SOURCES = { THREAD_PROGRAM: 'sqlite/worker-main.ts' };
+const EMBEDDED_SOURCES = {
+  THREAD_PROGRAM: 'sqlite/worker-main.ts',
+  READER_PROGRAM: 'sqlite/reader-main.ts',
+};
 
 /** The text of `EMBEDDED`, for the library in `home`. */
 export async function embeddedPrograms(home) {

@@ -55,6 +55,10 @@ export const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'storage check': [`kontiki storage check /data/${GROUP}`],
   'storage dump': [`kontiki storage dump /data/${GROUP} --json`],
   'storage recover': [`kontiki storage recover /data/${GROUP} --peers n0:host0:6000`],
+  'storage import-sqlite': [
+    'kontiki storage import-sqlite app.sqlite -s /data --peers n1:host1:6000',
+  ],
+  'storage compact': [`kontiki storage compact /data/${GROUP}`],
   'storage move': [`kontiki storage move /data/${GROUP} --peers n1:new-host1:6000`],
   'storage backup': [`kontiki storage backup --online /data/${GROUP} /backup/${GROUP}`],
   'storage restore': [

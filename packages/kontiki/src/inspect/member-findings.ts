@@ -108,12 +108,35 @@ function failureFinding({ peer, info }: MemberView): Finding | undefined {
   return { ...base, cause: 'failed', what, next: `check its log output, then restart ${peer.id}` };
 }
 
+/** For a member whose state is a database, by the values of its diagnostics. */
+export function databaseSpaceFinding(
+  member: string,
+  { freeBytes, copyBytes, isShortOfSpace }: Readonly<Record<string, number>>,
+): Finding | undefined {
+  if (freeBytes === undefined || copyBytes === undefined || freeBytes >= copyBytes)
+    return undefined;
+  const free = `${member} has ${bytesText(freeBytes)} of free space`;
+  return {
+    severity: isShortOfSpace === 1 ? 'error' : 'warning',
+    member,
+    cause: 'fullDisk',
+    what:
+      isShortOfSpace === 1
+        ? `${free}, so the group refuses commands that add data`
+        : `${free}, and needs ${bytesText(copyBytes)} to copy its database for a new member or ` +
+          'an online backup',
+    next: 'enlarge its volume, or delete rows',
+  };
+}
+
 function diskFindings({ peer, info }: MemberView): Finding[] {
   const { values = {}, notes = {} } = info?.diagnostics ?? {};
   const findings: Finding[] = [];
   const base = { severity: 'warning', member: peer.id } as const;
   const free = values['freeBytes'];
-  if (free !== undefined && free < FREE_MIN_BYTES && notes['failure'] === undefined) {
+  const ofDatabase = databaseSpaceFinding(peer.id, values);
+  if (ofDatabase !== undefined && notes['failure'] === undefined) findings.push(ofDatabase);
+  else if (free !== undefined && free < FREE_MIN_BYTES && notes['failure'] === undefined) {
     findings.push({
       ...base,
       cause: 'fullDisk',

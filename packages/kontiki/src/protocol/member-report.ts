@@ -63,6 +63,7 @@ export interface MemberReport {
   readonly leaderOutcomes?: LeaderOutcomes | undefined;
   readonly followerOutcomes?: FollowerOutcomes | undefined;
   readonly silenceSerial?: number;
+  readonly isShortOfSpace?: boolean;
 }
 
 /** A serial has 32 bits on the wire, and a peer may send the highest. */

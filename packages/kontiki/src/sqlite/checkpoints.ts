@@ -13,7 +13,7 @@ const permits = new Semaphore(2);
 export interface CheckpointsOptions {
   readonly driver: Driver;
   readonly path: string;
-  /** Whether a copy or a digest reads the database, so that no checkpoint can complete. */
+  /** Whether another connection of ours reads the database, so that no checkpoint can complete. */
   isRead(): boolean;
   commit(): void;
   onFailure(error: Error): void;
@@ -47,6 +47,18 @@ export class Checkpoints {
       // Closing the database removes its log.
       if (!this.#isStopped) this.#options.onFailure(toError(error));
     });
+  }
+
+  /** Runs a checkpoint although the log is short, because only that can make the file smaller. */
+  force(): void {
+    if (this.#isStopped || this.#options.isRead()) return;
+    this.#running ??= this.#run();
+  }
+
+  /** Resolves when the checkpoint that is due now has ended. */
+  async settle(): Promise<void> {
+    await this.#check();
+    await this.#running;
   }
 
   /** The last connection that closes runs a checkpoint, so a thread's outlives `closeDatabase`. */

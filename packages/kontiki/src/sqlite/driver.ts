@@ -168,7 +168,9 @@ export function loadDriver(name: string): Driver {
 
 const PRIMARY_CODES: Readonly<Record<number, string>> = {
   1: 'ERROR',
+  7: 'NOMEM',
   11: 'CORRUPT',
+  13: 'FULL',
   18: 'TOOBIG',
   19: 'CONSTRAINT',
   20: 'MISMATCH',

@@ -4,6 +4,7 @@
  * @module kontiki/sqlite
  */
 export {
+  DatabaseFullError,
   QueryTimeoutError,
   ReadLimitError,
   SqlError,
@@ -18,6 +19,9 @@ export {
 } from './drizzle.js';
 export { type KyselyAdapter, type KyselyQuery, kyselyAdapter, kyselyDatabase } from './kysely.js';
 export type {
+  Settled,
+  SlowQueries,
+  SlowSqlDatabase,
   SqlDatabase,
   SqliteMachineSpec,
   SqlLimits,

@@ -9,19 +9,24 @@ import { REFUSED_CODE } from '../statemachine/refused-code.js';
 import type { CodeInfo, StateMachineDigestApi, TransactionContext } from '../statemachine/types.js';
 import { StorageCorruptedError } from '../storage/errors.js';
 import { dirname, join } from '../storage/paths.js';
+import { DatabaseFullError } from '../typed/errors.js';
 import { describeEntry, Interpreter } from '../typed/interpreter.js';
-import { parseEntry, timeOf } from '../typed/messages.js';
+import { MIGRATE, parseEntry, type Request, timeOf } from '../typed/messages.js';
 import { outcomeHashOf } from '../typed/outcome-hash.js';
 import { type Program, programAt } from '../typed/program.js';
+import { refusalOf } from '../typed/thrown.js';
 import type { TypedMachineOptions } from '../typed/types.js';
 import { Checkpoints } from './checkpoints.js';
+import { DiskSpace, reserveOf } from './disk-space.js';
 import { type Driver, sqliteCodeOf } from './driver.js';
 import { commonRules, featuresOf, markRules, type Rules, rulesOf } from './entry-rules.js';
 import { forgetLostDatabase, requireOwnDatabase } from './file-identity.js';
+import { tryGrowth } from './growth-trial.js';
 import { inThread, prepareThread, type RunJob } from './job-thread.js';
 import { missingColumnsText } from './missing-columns.js';
 import { DATABASE_FILE } from './own-tables.js';
 import { initialSession } from './session.js';
+import { SlowQueries } from './slow-queries.js';
 import { SqliteState } from './state.js';
 import { offerDirectory } from './temporary-files.js';
 
@@ -29,12 +34,16 @@ import { offerDirectory } from './temporary-files.js';
 const READS_MAX = 2;
 const copyPermits = new Semaphore(READS_MAX);
 let digestCount = 0;
+/** A checkpoint runs as soon as it would make the file this much smaller. */
+const SURPLUS_BYTES = 1024 * 1024;
 
 interface Opened {
   readonly path: string;
   readonly state: SqliteState;
   readonly checkpoints: Checkpoints;
-  /** The copies and the digest that are running. */
+  readonly space: DiskSpace;
+  readonly slowQueries: SlowQueries;
+  /** The copies, the digest and the slow query that are running. */
   readonly reads: Map<AbortController, Promise<unknown>>;
   readonly withdrawDirectory: () => void;
 }
@@ -65,6 +74,7 @@ export class SqliteStateMachine extends DurableStateMachine {
       state: () => this.#open.state,
       server: () => this.server,
       appliedIndex: () => this.#open.state.position.index,
+      runSlow: (one, work) => this.#open.slowQueries.run(one, work),
     });
     const { label, features } = this.#interpreter.codeInfo;
     this.codeInfo = {
@@ -112,7 +122,13 @@ export class SqliteStateMachine extends DurableStateMachine {
   }
 
   query(message: Uint8Array): Promise<Uint8Array> | Uint8Array {
-    return this.#unlessFailed(this.#interpreter.query(message));
+    const reply = this.#interpreter.query(message);
+    const session = this.#opened?.state.session;
+    if (session?.failure === undefined || !session.isQueryAtFault) return this.#unlessFailed(reply);
+    // Its caller gets the error, and does not take the query to another member.
+    session.isQueryAtFault = false;
+    this.#fail(session.failure);
+    return reply;
   }
 
   override toStateMachineLogEntryString({ logData }: StateMachineBody): string {
@@ -136,7 +152,11 @@ export class SqliteStateMachine extends DurableStateMachine {
         ...shared,
         server: this.server,
         commonRules: () => this.#commonRules(),
-        onCommit: () => checkpoints.check(),
+        mayShrink: () => reads.size === 0 && checkpoints.pause === undefined,
+        onCommit: () => {
+          checkpoints.check();
+          void this.#opened?.space.measure();
+        },
       });
       const { fs, logger } = this;
       await requireOwnDatabase({ fs, logger }, state.session.connection, path, () =>
@@ -149,8 +169,10 @@ export class SqliteStateMachine extends DurableStateMachine {
       state?.close();
       throw corruptionOf(error, path) ?? error;
     }
-    this.#opened = { path, state, checkpoints, reads, withdrawDirectory };
+    const [space, slowQueries] = [this.#spaceOf(path), this.#slowQueriesOf(path)];
+    this.#opened = { path, state, checkpoints, space, slowQueries, reads, withdrawDirectory };
     prepareThread(this.#driver);
+    await space.measure();
     return state.position;
   }
 
@@ -162,7 +184,6 @@ export class SqliteStateMachine extends DurableStateMachine {
     state.commit();
     captured();
     await this.#sync(path);
-    this.durableApi.sizeBytes = (await this.fs.stat(path)).sizeBytes;
   }
 
   async #sync(path: string): Promise<void> {
@@ -178,17 +199,49 @@ export class SqliteStateMachine extends DurableStateMachine {
 
   protected override copyState(directory: string, signal: AbortSignal): Promise<TermIndex> {
     const copy = (run: RunJob): Promise<TermIndex> => run('copy', join(directory, DATABASE_FILE));
-    return copyPermits.run(() => this.#read(signal, copy));
+    return copyPermits.run(() =>
+      this.#open.space.forCopy((full) => this.#read(AbortSignal.any([signal, full]), copy)),
+    );
   }
 
   protected async closeState(): Promise<void> {
-    const { state, checkpoints, reads, withdrawDirectory } = this.#open;
+    const { state, checkpoints, space, slowQueries, reads, withdrawDirectory } = this.#open;
     this.#opened = undefined;
+    space.close();
     withdrawDirectory();
     for (const closing of reads.keys()) closing.abort();
     // Whoever started a read gets its error.
     await Promise.allSettled(reads.values());
+    await slowQueries.close();
     await checkpoints.close(() => state.close());
+  }
+
+  #spaceOf(path: string): DiskSpace {
+    const onMeasured = (sizeBytes: number): void => {
+      const { checkpoints, space, state } = this.#open;
+      const { databaseBytes, copyBytes, isShort: isShortOfSpace } = space;
+      Object.assign(this.durableApi, { sizeBytes, copyBytes, isShortOfSpace });
+      state.shrink();
+      if (sizeBytes - databaseBytes >= SURPLUS_BYTES && !state.pages.hasSurplus)
+        checkpoints.force();
+    };
+    const { fs, logger, server } = this;
+    const sizes = () => this.#open.state.pages;
+    return new DiskSpace({ fs, logger, runtime: server.runtime, path, sizes, onMeasured });
+  }
+
+  #slowQueriesOf(path: string): SlowQueries {
+    return new SlowQueries({
+      driver: this.#driver,
+      path,
+      timers: this.server.runtime.timers,
+      hasTables: () => this.#open.state.version > 0,
+      whileReading: async (work) => {
+        await this.#open.checkpoints.settle();
+        return this.#whileReading(work);
+      },
+      onCorruption: (error) => this.#fail(error),
+    });
   }
 
   #commonRules(): Rules {
@@ -196,9 +249,43 @@ export class SqliteStateMachine extends DurableStateMachine {
   }
 
   /** Completes the log entry that the interpreter has made of a request. */
-  #admit(context: TransactionContext): void {
-    if (context.exception === undefined)
-      markRules(parseEntry(context.logData), this.#commonRules());
+  #admit(context: TransactionContext): Promise<void> | void {
+    if (context.exception !== undefined) return;
+    const entry = parseEntry(context.logData);
+    markRules(entry, this.#commonRules());
+    const { checkpoints, space } = this.#open;
+    const shortIds = this.server.peersShortOfSpace?.() ?? [];
+    if (space.isShort) shortIds.push(this.server.id);
+    if (shortIds.length === 0) return;
+    if (checkpoints.pause !== undefined) return checkpoints.pause.then(() => this.#admit(context));
+    try {
+      this.#requireRoom(entry, shortIds);
+    } catch (error) {
+      if (error instanceof DatabaseFullError) context.exception = refusalOf(error);
+      else this.#fail(toError(error));
+    }
+    return this.#unlessFailed(undefined);
+  }
+
+  /** Throws DatabaseFullError. */
+  #requireRoom(entry: Request, shortIds: readonly string[]): void {
+    const { state, space } = this.#open;
+    if (entry.name === MIGRATE || entry.version !== state.version) return;
+    const nowMs = Math.max(state.nowMs, timeOf(entry));
+    // Of another member, the leader knows only that it has reached its reserve.
+    const freeBytes = Math.min(space.freeBytes, reserveOf(space.databaseBytes));
+    state.session.useRules(rulesOf(entry), nowMs);
+    const program = programAt(this.#newest, entry.version);
+    const growth = tryGrowth(state, program, entry, { nowMs, freeBytes });
+    if (growth === 'fits') return;
+    const problem =
+      growth === 'grows'
+        ? 'would add data: delete rows'
+        : 'changes more at once than there is space for: change fewer rows with each command';
+    throw new DatabaseFullError(
+      `the disk of ${shortIds.join(', ')} is nearly full, and ${entry.name} ${problem}, or ` +
+        'enlarge the volume',
+    );
   }
 
   /** Throws StateVersionError. A command may have dropped a table, so that only gets a warning. */
@@ -237,7 +324,8 @@ export class SqliteStateMachine extends DurableStateMachine {
       return await this.#read(signal, async (run) => {
         await run('beginRead');
         captured();
-        return run('digest');
+        // A member of 0.4.0 could compare no other digest with its own.
+        return run('digest', this.#commonRules().isRevised ? 'sqlite-2' : 'sqlite-1');
       });
     } finally {
       digestCount--;
@@ -248,11 +336,19 @@ export class SqliteStateMachine extends DurableStateMachine {
     signal: AbortSignal,
     work: (run: RunJob) => Promise<Result>,
   ): Promise<Result> {
+    const { path } = this.#open;
+    return this.#whileReading((closing) =>
+      inThread(this.#driver, path, work, AbortSignal.any([signal, closing])),
+    );
+  }
+
+  /** Lets another connection read all commands so far. The signal aborts when this one closes. */
+  async #whileReading<Result>(work: (closing: AbortSignal) => Promise<Result>): Promise<Result> {
     const { path, state, checkpoints, reads } = this.#open;
     const closing = new AbortController();
     try {
       state.commit();
-      const result = inThread(this.#driver, path, work, AbortSignal.any([signal, closing.signal]));
+      const result = work(closing.signal);
       reads.set(closing, result);
       return await result;
     } catch (error) {

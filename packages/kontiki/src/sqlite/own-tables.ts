@@ -50,13 +50,18 @@ export function readHeader(connection: Connection, path: string): Header {
   };
 }
 
+export function createTables(connection: Connection): void {
+  connection.exec(SCHEMA);
+}
+
 /** Prepares a new or an existing database. One that is refused is not changed. */
 export function openTables(connection: Connection, path: string): Header {
   const isNew = connection.prepare('SELECT 1 FROM sqlite_schema').get() === undefined;
-  if (!isNew) readHeader(connection, path);
+  if (isNew) connection.exec('PRAGMA auto_vacuum = INCREMENTAL');
+  else readHeader(connection, path);
   connection.exec(
     'PRAGMA journal_mode = WAL; PRAGMA wal_autocheckpoint = 0; PRAGMA cache_size = -16384',
   );
-  if (isNew) connection.exec(SCHEMA);
+  if (isNew) createTables(connection);
   return readHeader(connection, path);
 }

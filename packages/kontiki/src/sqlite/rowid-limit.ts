@@ -53,3 +53,13 @@ export function isSequenceExhausted(connection: Connection): boolean {
   const exhausted = `SELECT 1 FROM sqlite_sequence WHERE CAST(seq AS INTEGER) = ${HIGHEST}`;
   return [exists, exhausted].every((sql) => connection.prepare(sql).get() !== undefined);
 }
+
+/** For a database that was written without these guards. */
+export function tableWithHighestRowid(connection: Connection): string | undefined {
+  return [UNGUARDED, OF_SEARCH]
+    .flatMap((list) => connection.prepare(list).all())
+    .map(({ name }) => String(name))
+    .find((name) =>
+      connection.prepare(`SELECT 1 FROM ${quoted(name)} WHERE _rowid_ = ${HIGHEST}`).get(),
+    );
+}

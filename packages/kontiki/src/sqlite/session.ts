@@ -24,7 +24,14 @@ import { commonRules, type Rules } from './entry-rules.js';
 import { type Limits, limitsOf, queryMsOf } from './limits.js';
 import { highestRowidProbe, isSequenceExhausted, limitRowids, ROWID_TEXT } from './rowid-limit.js';
 import { ReadBudget, readRows, type Wanted } from './rows.js';
-import { CLOCK_ADVICE, differsText, parseSql, type SqlText } from './sql-text.js';
+import {
+  CLOCK_ADVICE,
+  differsText,
+  ONE_STATEMENT,
+  parseSql,
+  QUERY_WRITES,
+  type SqlText,
+} from './sql-text.js';
 import { referrerOf, requireForeignKeys } from './table-rebuild.js';
 import type { SqlDatabase } from './types.js';
 import { boundValues } from './values.js';
@@ -84,6 +91,10 @@ export class Session {
   failure: Error | undefined;
   /** Why a statement was last refused, for `checkStateMachine`. */
   refusal: UnsupportedSqlError | undefined;
+  /** Whether `failure` came from a query that would cause it on the next member too. */
+  isQueryAtFault = false;
+  /** The number of statements that have inserted rows or failed to, and that have deleted some. */
+  readonly writes = { insertions: 0, deletions: 0 };
   readonly connection: Connection;
   readonly changes: ChangeHash;
   readonly #parsed = new Map<string, Parsed>();
@@ -302,8 +313,7 @@ export class Session {
     const known = this.#parsed.get(text);
     if (known !== undefined) return known;
     const [sql, second] = this.#parse(text);
-    if (sql === undefined || second !== undefined)
-      this.#refuse('run, get and all take one statement: use exec for several');
+    if (sql === undefined || second !== undefined) this.#refuse(ONE_STATEMENT);
     if (this.#parsed.size >= STATEMENTS_MAX) this.#parsed.clear();
     const parsed = { sql, statement: undefined };
     if (sql.control === undefined) this.#parsed.set(text, parsed);
@@ -334,10 +344,13 @@ export class Session {
     const isWrite = sql.effect !== 'none';
     if (isWrite) this.#beforeChange(sql.effect);
     this.#running = sql;
+    if (sql.inserts) this.writes.insertions++;
     const result = this.#translated(() =>
       readRows(statement, values, { wanted, isWrite }, this.#rowCheck(call)),
     );
     parsed.statement = statement;
+    if (sql.inserts && result.count === 0) this.writes.insertions--;
+    if (sql.deletes && result.count > 0) this.writes.deletions++;
     if (isWrite) this.#afterChange(sql, call);
     return sql.effect === 'rows' || result.count === 0 ? result : { ...result, count: 0 };
   }
@@ -397,8 +410,7 @@ export class Session {
   }
 
   #beforeChange(effect: SqlText['effect']): void {
-    if (this.#call?.kind === 'query')
-      this.#refuse('a query must not change the database: make it a command');
+    if (this.#call?.kind === 'query') this.#refuse(QUERY_WRITES);
     if (this.#changed === 'none') this.must(() => this.#savepoint.open.run());
     this.must(() => this.changes.before(effect));
     if (this.#changed !== 'schema') this.#changed = effect;
@@ -438,20 +450,23 @@ export class Session {
   #translated<Result>(work: () => Result): Result {
     this.#dateRefusal = undefined;
     const { sum } = this.changes;
+    const hadTransaction = this.connection.isInTransaction;
     try {
       return work();
     } catch (error) {
       // Which rows a statement has reached before it failed depends on SQLite's plan.
       this.changes.sum = sum;
-      throw this.#errorFor(error);
+      throw this.#errorFor(error, hadTransaction && !this.connection.isInTransaction);
     }
   }
 
-  #errorFor(thrown: unknown): Error {
-    const hasLostChanges = this.#changed !== 'none' && !this.connection.isInTransaction;
+  #errorFor(thrown: unknown, hasLostChanges: boolean): Error {
     // A driver throws errors of its own for what it cannot convert, such as too long a string.
     const code = sqliteCodeOf(thrown) ?? 'SQLITE_ERROR';
-    if (hasLostChanges || !isOfStatement(code)) {
+    // A query's sort may need more temporary space or memory than there is.
+    const isGreedy = this.#call?.kind === 'query' && /^SQLITE_(FULL|NOMEM)$/.test(code);
+    if (hasLostChanges || !(isGreedy || isOfStatement(code))) {
+      this.isQueryAtFault = isGreedy;
       this.failure ??= toError(thrown);
       return this.failure;
     }

@@ -16,6 +16,8 @@ export interface SqlText {
   /** For each `?`, the position or the name of its value. */
   readonly parameters: readonly (number | string)[];
   readonly effect: 'none' | 'rows' | 'schema';
+  readonly inserts: boolean;
+  readonly deletes: boolean;
   /** Why only a query may run it. */
   readonly nondeterminism: string | undefined;
   /** Such as `CURRENT_DATE`, if it has one. */
@@ -96,6 +98,8 @@ const NEVER_OUTERMOST: readonly Rule[] = [
   ],
 ];
 
+export const ONE_STATEMENT = 'run, get, all and values take one statement: use exec for several';
+export const QUERY_WRITES = 'a query must not change the database: make it a command';
 export const CLOCK_ADVICE = 'pass context.now as a parameter';
 
 const NOT_IN_COMMANDS: readonly Rule[] = [
@@ -200,6 +204,8 @@ function statementOf(
     text,
     parameters,
     effect: control !== undefined ? 'none' : !isOfRows ? 'schema' : writes ? 'rows' : 'none',
+    inserts: isOfRows && words.includes(' INTO '),
+    deletes: isOfRows && words.includes(' DELETE FROM '),
     clockKeyword: / (CURRENT_(?:TIMESTAMP|DATE|TIME)) /.exec(words)?.[1],
     namesSequence: / ["']?SQLITE_SEQUENCE /.test(words),
     isTrigger: words.startsWith(' CREATE TRIGGER '),

@@ -8,6 +8,7 @@ import type { Driver, Statement } from './driver.js';
 import type { Rules } from './entry-rules.js';
 import { missingColumnsText } from './missing-columns.js';
 import { openTables, WRITE_HEADER } from './own-tables.js';
+import { Pages } from './pages.js';
 import { initialSession, Session } from './session.js';
 import { StoredReplies } from './stored-replies.js';
 
@@ -21,6 +22,8 @@ export interface SqliteStateOptions {
   readonly server: Pick<StateMachineServer, 'electionTimeoutMs' | 'retryCacheExpiryMs' | 'runtime'>;
   /** The rules that all members can follow now. */
   commonRules(): Rules;
+  /** Whether pages may be moved now, which adds to the write-ahead log. */
+  mayShrink(): boolean;
   onCommit(): void;
   onFailure(error: Error): void;
 }
@@ -36,6 +39,7 @@ export class SqliteState implements TypedState {
   position: TermIndex;
   readonly session: Session;
   readonly replies: StoredReplies;
+  readonly pages: Pages;
   readonly #options: SqliteStateOptions;
   readonly #writeHeader: Statement;
   /** Set while a transaction is open. */
@@ -54,6 +58,7 @@ export class SqliteState implements TypedState {
       [this.version, this.nowMs, this.position] = [version, nowMs, position];
       this.#settled = position;
       this.session.adoptSchema();
+      this.pages = new Pages(connection);
       this.#writeHeader = connection.prepare(WRITE_HEADER);
       this.replies = new StoredReplies(
         connection,
@@ -138,11 +143,22 @@ export class SqliteState implements TypedState {
     this.session.must(() => this.session.connection.exec('BEGIN IMMEDIATE'));
     this.#commitTimer = this.#options.server.runtime.timers.schedule(COMMIT_MS, () => {
       try {
+        if (this.#shouldShrink()) this.session.must(() => this.pages.release());
         this.commit();
+        this.shrink();
       } catch (error) {
         this.#options.onFailure(toError(error));
       }
     });
+  }
+
+  /** Gives unused pages back in the background, a few with each commit. */
+  shrink(): void {
+    if (this.#shouldShrink()) this.#begin();
+  }
+
+  #shouldShrink(): boolean {
+    return this.#options.mayShrink() && this.session.must(() => this.pages.hasSurplus);
   }
 
   /** Makes all commands so far visible to other connections. It does not fsync. */

@@ -32,6 +32,32 @@ export interface SqlDatabase {
   exec(sql: string): void;
 }
 
+/**
+ * The database, as one of `slowQueries` sees it until its promise settles. All statements see the
+ * same state. They run in another process, and reject like the methods of `SqlDatabase`.
+ */
+export interface SlowSqlDatabase {
+  /** Runs one statement, and returns its first row, if any. */
+  get<Row = SqlRow>(sql: string, ...parameters: SqlParameters): Promise<Row | undefined>;
+  /** Runs one statement, and returns all its rows. */
+  all<Row = SqlRow>(sql: string, ...parameters: SqlParameters): Promise<Row[]>;
+  /** Like `all`, but each row is an array. */
+  values<Row = SqlValue[]>(sql: string, ...parameters: SqlParameters): Promise<Row[]>;
+}
+
+/** Functions that read the database without blocking the server. */
+export type SlowQueries = Readonly<
+  // biome-ignore lint/suspicious/noExplicitAny: each function declares its own input
+  Record<string, (database: SlowSqlDatabase, input: any) => Promise<unknown>>
+>;
+
+/** Slow queries with the results of their promises, as a client gets them. */
+export type Settled<Slow> = {
+  readonly [Name in keyof Slow]: Slow[Name] extends (...args: infer Args) => infer Result
+    ? (...args: Args) => Awaited<Result>
+    : never;
+};
+
 /** What one call may cost. */
 export interface SqlLimits {
   /** The rows that a query, or one statement of a command, may read. Default: 1,000,000. */
@@ -51,7 +77,7 @@ export interface SqlLimits {
 }
 
 /** The argument of `defineSqliteMachine`. */
-export interface SqliteMachineSpec<C, Q, Validators>
+export interface SqliteMachineSpec<C, Q, Validators, Slow = SlowQueries>
   extends Omit<
     StateMachineSpec<SqlDatabase, C, Q, Validators, SqlDatabase>,
     'initial' | 'migrate'
@@ -61,6 +87,8 @@ export interface SqliteMachineSpec<C, Q, Validators>
    * path or `import.meta.resolve('better-sqlite3')` works too. Only servers load it.
    */
   readonly driver: string;
+  /** Queries that may take long, such as reports. They are asynchronous, and run one at a time. */
+  readonly slowQueries?: Slow & SlowQueries;
   /** What one call may cost. Change `rows` and `bytes` only together with `version`. */
   readonly limits?: SqlLimits;
   /** Creates the tables of a new group, as this version has them. */

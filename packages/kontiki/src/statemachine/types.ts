@@ -74,6 +74,12 @@ export interface StateMachineServer {
    */
   codeOfPeers?(): ReadonlyMap<RaftPeerId, CodeInfo | undefined>;
   /**
+   * On the leader: the followers whose `durableApi.isShortOfSpace` is set.
+   *
+   * @internal
+   */
+  peersShortOfSpace?(): RaftPeerId[];
+  /**
    * On the leader: announces with its next request that the event loops of the members may be
    * blocked for long, so that no election follows. The result ends that: at once, or when a
    * majority has applied all that is committed now.
@@ -164,6 +170,18 @@ export interface StateMachineDurableApi {
    * that is behind, to spare it a copy. A member takes no digest for 2 s per MB after its start.
    */
   sizeBytes?: number;
+  /**
+   * The free space without which `copy` refuses, for `doctor`.
+   *
+   * @internal
+   */
+  copyBytes?: number;
+  /**
+   * Set while the disk is so full that the state must not grow.
+   *
+   * @internal
+   */
+  isShortOfSpace?: boolean;
 }
 
 /**

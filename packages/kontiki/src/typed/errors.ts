@@ -88,6 +88,17 @@ export class ReadLimitError extends KontikiError {
 }
 
 /**
+ * A member's disk is nearly full, so the leader has refused a command that needs more space in
+ * SQLite. Nothing was changed. Queries and deletions still work.
+ *
+ * What to do: delete rows, a few thousand with each command, or enlarge the members' volumes.
+ */
+export class DatabaseFullError extends KontikiError {
+  /** Identifies this kind of error in every release. */
+  readonly code = 'KONTIKI_DATABASE_FULL';
+}
+
+/**
  * A query on SQLite ran for longer than its `limits` allow, and was ended.
  *
  * What to do: add an index, or make it one of `slowQueries`, which do not block the server.

@@ -55,6 +55,11 @@ export interface InterpreterHost {
   state(): TypedState;
   server(): StateMachineServer;
   appliedIndex(): number;
+  /** Runs a slow query. Resolves to undefined if the state has another version by then. */
+  runSlow?(
+    program: Program,
+    work: (root: unknown) => unknown,
+  ): Promise<{ readonly result: unknown } | undefined>;
 }
 
 export function requireSynchronous(result: unknown, name: string): void {
@@ -236,7 +241,8 @@ export class Interpreter {
     const program = this.#programFor(request, 'query');
     const { name } = request;
     const handler = handlerOf(program, 'query', name);
-    const run = (input: unknown): Uint8Array => {
+    const run = (input: unknown): Promise<Uint8Array> | Uint8Array => {
+      if (handler.isSlow === true) return this.#runSlow(program, handler, input);
       const { version } = this.#host.state();
       if (version === 0 || version === program.version)
         return this.#run(program, name, handler, input, undefined);
@@ -245,6 +251,12 @@ export class Interpreter {
     };
     const input = decodeInput(request, program);
     return handler.schema === undefined ? run(input) : validated(name, handler.schema, input, run);
+  }
+
+  async #runSlow(program: Program, { run }: Handler, input: unknown): Promise<Uint8Array> {
+    const ran = await this.#host.runSlow?.(program, (root) => run(root, input));
+    if (ran === undefined) return Uint8Array.of(ReplyStatus.NEEDS_MIGRATION);
+    return encodeResult(ran.result, program.codec);
   }
 
   /** Runs a command, which has a context, or a query. Only a command's changes are kept. */

@@ -16,6 +16,8 @@ export interface Handler {
   readonly kind: 'command' | 'query';
   readonly run: (state: unknown, input: unknown, context?: CommandContext) => unknown;
   readonly schema: StandardSchema | undefined;
+  /** Set for a query that returns a promise, and reads a database from outside the event loop. */
+  readonly isSlow?: boolean;
 }
 
 /** A checked definition, without its types. */

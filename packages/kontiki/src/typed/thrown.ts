@@ -5,6 +5,7 @@ import { boundedCopy } from './bounded-copy.js';
 import { toJsonText } from './codec.js';
 import {
   CommandError,
+  DatabaseFullError,
   InvalidInputError,
   QueryTimeoutError,
   ReadLimitError,
@@ -19,6 +20,7 @@ import { DATA_PROPERTY, isObject, setProperty } from './state/values.js';
 import type { ErrorClasses } from './types.js';
 
 const OWN_ERRORS: ErrorClasses = {
+  DatabaseFullError,
   InvalidInputError,
   QueryTimeoutError,
   ReadLimitError,

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { escaped, printable } from '../../common/printable.js';
+import { databaseSpaceFinding } from '../../inspect/member-findings.js';
 import {
   ReconfigurationTimeoutException,
   SetConfigurationException,
@@ -116,6 +117,15 @@ function requireMajority(view: GroupView, { voters }: Members, added: readonly R
   );
 }
 
+/** A leader refuses a copy that would fill its disk, and the new server then never catches up. */
+function requireSpaceForCopy({ survey, leaderId }: GroupView): void {
+  const leader = survey.members.find(({ peer }) => peer.id === leaderId);
+  const values = leader?.info?.diagnostics?.values ?? {};
+  const finding = leader && databaseSpaceFinding(leader.peer.id, { ...values, isShortOfSpace: 0 });
+  if (finding !== undefined)
+    throw new CliError(`the leader ${finding.what}: ${finding.next}. Nothing was changed`);
+}
+
 async function change(options: GroupOptions, io: ConsoleIo, plan: Plan): Promise<void> {
   const session = new GroupSession(options, io);
   const view = await session.settledView();
@@ -156,6 +166,7 @@ async function apply(
       { signal: session.signal },
     );
   } catch (cause) {
+    if (cause instanceof ReconfigurationTimeoutException) requireSpaceForCopy(await session.view());
     if (cause instanceof ReconfigurationTimeoutException && attempt < ATTEMPTS) {
       return await apply(session, view, wanted, attempt + 1);
     }

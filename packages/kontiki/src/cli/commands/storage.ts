@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander';
+import { InvalidArgumentError } from '../../common/errors.js';
 import { NULL_LOGGER } from '../../common/logger.js';
 import { escaped } from '../../common/printable.js';
 import { allPeers, initialConfiguration } from '../../protocol/configuration.js';
@@ -16,6 +17,7 @@ import {
 import { diskAdvice } from '../../storage/disk-advice.js';
 import { StorageLockedError } from '../../storage/errors.js';
 import { basename, resolve } from '../../storage/paths.js';
+import { VERSION_MAX } from '../../typed/messages.js';
 import { CliError, lineOf } from '../cli-error.js';
 import type { ConsoleIo } from '../console-io.js';
 import { groupDirectoryOf } from '../group-directory.js';
@@ -25,6 +27,7 @@ import { type DumpOptions, runDump } from './storage-dump.js';
 import { reportFields } from './storage-json.js';
 import { type MoveOptions, runMove } from './storage-move.js';
 import { giveToOwner } from './storage-owner.js';
+import type { DriverOptions, ImportOptions } from './storage-sqlite.js';
 
 interface CheckOptions {
   readonly json?: boolean;
@@ -53,6 +56,11 @@ const parseNewMembers = parsedBy((text) => {
   const peers = parsePeers(text);
   initialConfiguration(peers); // throws when one occurs twice
   return peers;
+});
+
+const parseVersion = parsedBy((text) => {
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= VERSION_MAX) return Number(text);
+  throw new InvalidArgumentError(`a version is a whole number from 1 to ${VERSION_MAX}`);
 });
 
 /** `kontiki storage` and its subcommands, for the directories of stopped servers. */
@@ -104,6 +112,45 @@ export function addStorageCommand(program: Command, io: ConsoleIo): void {
     )
     .option('--yes', 'restore a member named in the backup; without it, only show the risks')
     .action((backup: string, options: RestoreOptions) => runRestore(backup, options, io));
+  addSqliteCommands(storage, io);
+}
+
+function addSqliteCommands(storage: Command, io: ConsoleIo): void {
+  const add = (usage: string, text: string) =>
+    storage
+      .command(usage)
+      .description(text)
+      .option(
+        '--driver <name>',
+        'node:sqlite, or the name or path of better-sqlite3',
+        'node:sqlite',
+      );
+  const commands = () => import('./storage-sqlite.js');
+  add('import-sqlite <file>', 'make an SQLite file the state of one member of a new group')
+    .requiredOption('-s, --storage <dir>', 'storage directory of the server')
+    .addOption(
+      new Option('-r, --peers <list>', `the members of the new group: ${PEERS}`)
+        .argParser(parseNewMembers)
+        .makeOptionMandatory(),
+    )
+    .addOption(
+      new Option(
+        '-g, --raftGroup <id>',
+        'group name or UUID; default: that of `kontiki server`',
+      ).argParser(parseGroupId),
+    )
+    .addOption(
+      new Option('--state-version <n>', 'the version of the definition whose tables the file has')
+        .argParser(parseVersion)
+        .default(1),
+    )
+    .action(async (file: string, options: ImportOptions) =>
+      (await commands()).runImport(file, options, io),
+    );
+  add('compact <dir>', "give back the unused space of a stopped member's SQLite database").action(
+    async (directory: string, options: DriverOptions) =>
+      (await commands()).runCompact(directory, options, io),
+  );
 }
 
 function nowText(): string {

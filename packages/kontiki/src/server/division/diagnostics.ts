@@ -4,6 +4,7 @@ import type { RaftEngine } from '../../core/types.js';
 import type { HistogramSnapshot } from '../../metrics/histogram.js';
 import type { MemberDiagnostics } from '../../protocol/requests.js';
 import type { VirtualFileSystem } from '../../runtime/index.js';
+import type { StateMachine } from '../../statemachine/types.js';
 import type { RaftStorage } from '../../storage/types.js';
 import type { IdentityGuard } from '../identity/identity-guard.js';
 import type { KnownMembers } from '../reports/known-members.js';
@@ -19,6 +20,7 @@ export interface DiagnosticsDependencies {
   readonly storage: Pick<RaftStorage, 'isHealthy' | 'rootDirectory'>;
   readonly engine: Pick<RaftEngine, 'currentTerm'>;
   readonly identity: Pick<IdentityGuard, 'notes'>;
+  readonly stateMachine: Pick<StateMachine, 'durableApi'>;
   nowMs(): number;
 }
 
@@ -41,6 +43,9 @@ export async function diagnosticsOf(
     logBytes: logBytesOf(deps),
     ...(members && { comparedIndex: members.verdict?.index ?? -1 }),
   };
+  const { copyBytes, isShortOfSpace } = deps.stateMachine.durableApi ?? {};
+  if (copyBytes !== undefined) values['copyBytes'] = copyBytes;
+  if (isShortOfSpace === true) values['isShortOfSpace'] = 1;
   addTimer(values, 'write', meter.server.clientWriteRequest.snapshot());
   addTimer(values, 'read', meter.server.clientReadRequest.snapshot());
   addTimer(values, 'sync', meter.log.syncTime.snapshot());

@@ -73,6 +73,7 @@ export interface DivisionOpenOptions {
   /** Stops the division on behalf of the state machine. */
   fail(error: Error): void;
   readonly codeOfPeers: NonNullable<StateMachineServer['codeOfPeers']>;
+  readonly peersShortOfSpace: NonNullable<StateMachineServer['peersShortOfSpace']>;
   readonly announceSilence: NonNullable<StateMachineServer['announceSilence']>;
   readonly meter: DivisionMeter;
   /** Undefined while data streams are disabled. */
@@ -181,6 +182,7 @@ function serverOf(options: DivisionOpenOptions): StateMachineServer {
     fail,
     codeOfPeers,
     announceSilence,
+    peersShortOfSpace: options.peersShortOfSpace,
     ...timeouts,
   };
 }

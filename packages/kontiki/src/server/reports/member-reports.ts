@@ -20,6 +20,8 @@ import { isLaterVerdict } from './verdict.js';
 
 const ROUNDS_INTERVAL_MS = 200;
 const HAND_OVER_PAUSE_MS = 30_000;
+/** A member that is down or removed holds back no write for longer. */
+const SPACE_REPORT_MS = 10_000;
 
 /** What `MemberReports` uses of its division. */
 export type MemberReportsDependencies = KnownMembersDependencies &
@@ -113,6 +115,16 @@ export class MemberReports {
     return Math.min(appliedIndex, outcomes.nextIndex - 1);
   }
 
+  /** On the leader: the followers that have lately reported a disk that is nearly full. */
+  peersShortOfSpace(): RaftPeerId[] {
+    const ids: RaftPeerId[] = [];
+    for (const [id, { report, atMs }] of this.#leading?.heard ?? []) {
+      if (report.isShortOfSpace === true && this.#deps.nowMs() - atMs < SPACE_REPORT_MS)
+        ids.push(id);
+    }
+    return ids;
+  }
+
   /** The state machine has applied the command at `index`. */
   applied(index: number): void {
     this.#own?.outcomes.log.record(index, this.#own.source.lastHash);
@@ -191,6 +203,7 @@ export class MemberReports {
       canDigest: this.#digest.isReady,
       urgesRound: wantedEntries === 0 && (count > this.#comparedReplacements || isUncompared),
       wantedEntries,
+      isShortOfSpace: this.#deps.stateMachine.durableApi?.isShortOfSpace === true,
       followerOutcomes: own?.outcomes.fromLeader(
         this.#deps.engine.currentTerm,
         report.leaderOutcomes,
