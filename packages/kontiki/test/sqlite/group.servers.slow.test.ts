@@ -233,7 +233,12 @@ testDrivers(
       initial: (db) => db.exec('CREATE TABLE t (id INTEGER PRIMARY KEY)'),
       commands: { next: (db) => db.get('INSERT INTO t DEFAULT VALUES RETURNING id')!['id'] },
     });
-    const options = { 'raft.server.log.purge.gap': 1, 'raft.server.log.segment.size.max': '100' };
+    const options = {
+      'raft.server.log.purge.gap': 1,
+      'raft.server.log.segment.size.max': '100',
+      // Otherwise the leader keeps its log for the late member, which then may need no copy.
+      'kontiki.server.log.catch-up.byte-limit': 0,
+    };
     await using cluster = await MiniCluster.start({
       stateMachine: (_id, _group, context) => tickets.create(context),
       options,
