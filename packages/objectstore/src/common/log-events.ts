@@ -24,6 +24,7 @@ type StoreLogEvent =
         | 'disk-back'
         | 'disk-read-only'
         | 'folder-adopted'
+        | 'host-ended'
         | 'manifest-adopted'
         | 'pieces-recovered'
         | 'mark-mismatched'

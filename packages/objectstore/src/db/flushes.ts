@@ -23,12 +23,20 @@ export interface LastFlush {
   readonly keys: readonly string[] | undefined;
 }
 
+const markerOf = (batch: Batch): string | undefined =>
+  [...batch.keys()].findLast((key) => key.startsWith(FLUSHES.prefix) && batch.get(key));
+
+/** The number that a batch gives its database. Zero for one that is no flush. */
+export function flushNumberOf(batch: Batch): number {
+  const marker = markerOf(batch);
+  return marker === undefined ? 0 : numberOfKey(marker, FLUSHES.prefix.length);
+}
+
 /** The same batch, whose row in `FLUSHES` lists its keys. */
 export function withKeyList(batch: Batch): Batch {
-  const keys = [...batch.keys()];
-  const marker = keys.findLast((key) => key.startsWith(FLUSHES.prefix) && batch.get(key));
+  const marker = markerOf(batch);
   if (marker === undefined) return batch;
-  const record = encodeRecord(marker, keys);
+  const record = encodeRecord(marker, [...batch.keys()]);
   return record.length > MAX_LIST_CHARACTERS ? batch : new Map(batch).set(marker, record);
 }
 

@@ -1,18 +1,22 @@
 /**
- * The places that have a current copy of the node's metadata, and the rule by which an operation
- * runs on them (spec: O-81, O-82).
+ * The metadata folders that have a current copy, and the rule by which an operation runs on them
+ * (spec: O-81, O-82).
  *
- * A change is made on all copies side by side. If it fails on some and succeeds on others, the
- * former are dropped, and the caller gets its result only when the roster without them is durable.
- * If it fails on all, the caller gets the error, as it would from a single disk. So every copy that
- * a roster names has all that was acknowledged under it. Without a quorum for that roster, no
- * change is acknowledged any more.
+ * A change is made in all copies at the same time, and has one of three outcomes:
+ *
+ * - It succeeds in all copies. The caller gets its result.
+ * - It fails in some copies. These are dropped, and the caller gets its result only when a roster
+ *   without them is durable. If no quorum can store that roster, the node stops.
+ * - It fails in all copies. None is dropped, and the caller gets the error, as from a single drive.
+ *
+ * So every copy that a roster names has all changes that were acknowledged under that roster.
  */
 
 import type { Logger } from 'kontiki';
 import { randomUuid } from '../common/ids.js';
 import { logEvent } from '../common/log-events.js';
 import { within } from '../common/time.js';
+import { HostEnded } from '../db/host/host-link.js';
 import { isOutOfSpace } from '../drive/errors.js';
 import { messageOf, problemOf, withNextStep } from '../model/errors.js';
 import { assertRule } from '../model/rules.js';
@@ -23,37 +27,41 @@ import { assertAnnounced, assertHeld } from './invariants.js';
 import { entryOf, nextGeneration, nextRoster } from './next-roster.js';
 import type { Place } from './place.js';
 import { isQuorum, pathsBeyond, quorumFor } from './quorum.js';
-import { historyOf, type Roster, type Stamp } from './roster.js';
+import { type Absence, historyOf, type Roster, type SharedStamp, type Stamp } from './roster.js';
 
 export interface CopiesDependencies {
   readonly runtime: StoreRuntime;
   readonly logger: Logger;
-  /** The places that the node was started with. */
+  /** The metadata folders of `--dir` and of the disks that the node was started with. */
   readonly named: readonly Place[];
-  /** The last copy, or the quorum, is lost. */
+  /** Called when the last copy, or the quorum, is lost. */
   onFailure(error: Error): void;
 }
 
 /**
- * `claim` makes an `unused` place a `witness`, which stores the roster. With a copy it is a
- * `member`. One that has failed is `leaving`, and may vote, until a roster without it is stored.
+ * `claim` makes an `unused` folder a `witness`: a vote-only folder, which stores the roster. With a
+ * copy it becomes a `member`. A member that has failed is `leaving` until a roster without it is
+ * stored, and may still vote for that roster.
  */
 export type PlaceState = 'unused' | 'witness' | 'member' | 'leaving';
 
-/** What has files or databases open in each copy. */
+/** An open handle: a file, a lock or a database that is open in each copy. */
 export interface Holder {
   /** Opens in a new copy what is open in the others. Nothing changes meanwhile. */
   attach(place: Place): Promise<void>;
+  /** Closes the handle in a copy that is dropped. */
   detach(place: Place): void;
+  /** Opens the handle again in a copy whose host has ended. */
+  reopen?(place: Place): void;
 }
 
-/** How long a new roster waits for the places without a copy, which only help a later start. */
+/** How long a new roster waits for the vote-only folders, which only help a later startup. */
 const WITNESS_WAIT_MS = 1000;
 
 const among = (places: readonly Place[]) => (id: string) => places.some((one) => one.id === id);
 
 export class Copies {
-  /** The places that store the roster, and have no current copy. */
+  /** The vote-only folders: they store the roster, and have no current copy. */
   readonly witnesses = new Set<Place>();
   readonly holders = new Set<Holder>();
   /** Every change passes this gate, except the batches of databases. */
@@ -62,8 +70,8 @@ export class Copies {
   readonly batches = new ChangeGate();
   readonly #deps: CopiesDependencies;
   #members: readonly Place[] = [];
-  /** That of any member. Undefined for a node that has never had a second copy. */
-  #stamp: Omit<Stamp, 'placeId'> | undefined;
+  /** The members' mirror record. Undefined for a node that has never had a second copy. */
+  #stamp: SharedStamp | undefined;
   #wanted: number;
   /** The rosters whose quorums the next one needs. */
   #binding: readonly Roster[];
@@ -71,22 +79,26 @@ export class Copies {
   #stored: Roster | undefined;
   /** The copies that were dropped, and that a binding roster may still name. */
   readonly #leaving = new Set<Place>();
-  /** It has no quorum, and so stores no roster before `overrule`. */
+  /** Set while the drives are no quorum. No roster is stored before `overrule`. */
   #isSuspended = false;
   /** Settles when the stored roster has the present members. */
   #storing: Promise<void> | undefined;
   #isStored = true;
   #failure: Error | undefined;
+  /** The fields of the mirror record that `recordProgress` raises. */
+  readonly #counters: { progress: number; commonProgress?: number };
+  #hasChanged = false;
 
-  constructor(deps: CopiesDependencies, members: readonly Place[], stamp: Stamp | undefined) {
+  constructor(deps: CopiesDependencies, members: readonly Place[], stamp: SharedStamp | undefined) {
     this.#deps = deps;
     this.#setMembers(members);
     this.#stamp = stamp;
+    this.#counters = { progress: stamp?.progress ?? 0 };
     this.#wanted = stamp?.roster.wanted ?? 1;
     this.#binding = stamp === undefined ? [] : [stamp.roster, ...(stamp.announced ?? [])];
   }
 
-  /** Never empty. `--dir` comes first, since it is meant to be the fastest. */
+  /** The folders with a current copy, at least one. `--dir` is first, as it should be fastest. */
   get members(): readonly Place[] {
     return this.#members;
   }
@@ -99,7 +111,7 @@ export class Copies {
     return members.toSorted((a, b) => isSlow(a) - isSlow(b));
   }
 
-  get stamp(): Omit<Stamp, 'placeId'> | undefined {
+  get stamp(): SharedStamp | undefined {
     return this.#stamp;
   }
 
@@ -107,7 +119,7 @@ export class Copies {
     return this.#wanted;
   }
 
-  /** The paths of the places that the roster names, and that are not in use. */
+  /** The paths of the folders that a binding roster names, and that are not in use. */
   get missingPaths(): string[] {
     return pathsBeyond(this.#binding, among(this.voters));
   }
@@ -126,25 +138,25 @@ export class Copies {
     return this.#leaving.has(place) ? 'leaving' : 'unused';
   }
 
-  /** Whether the drives that answer could not go on without this one (spec: O-80b). */
+  /** Whether the drives that answer could not continue without this folder (spec: O-80b). */
   needs(place: Place): boolean {
     if (this.#isSuspended || !this.voters.includes(place)) return false;
     return !this.canDoWithout((one) => one === place || one.drive.pace !== 'prompt');
   }
 
-  /** Whether the other places are a quorum, with a copy among them. */
+  /** Whether the other folders are a quorum, with a copy among them. */
   canDoWithout(isOut: (place: Place) => boolean): boolean {
     const others = this.voters.filter((one) => !isOut(one));
     const hasCopy = others.some((one) => this.#members.includes(one));
     return hasCopy && isQuorum(this.#binding, among(others));
   }
 
-  /** For a command that looks at drives which could not start the node. */
+  /** Stores no roster from now on, for a command that examines drives which are no quorum. */
   suspend(): void {
     this.#isSuspended = true;
   }
 
-  /** An operator has declared all other drives lost. */
+  /** Stores a roster without a quorum, because an operator has declared the other drives lost. */
   overrule(): Promise<void> {
     if (this.#isSuspended) this.#binding = [];
     this.#isSuspended = false;
@@ -157,6 +169,7 @@ export class Copies {
       if (this.#failure !== undefined) throw this.#failure;
       const result = await change();
       const done = this.#members;
+      this.#hasChanged = true;
       await this.#storing;
       if (this.#stored !== undefined) assertHeld(this.#stored, done);
       return result;
@@ -167,7 +180,7 @@ export class Copies {
     return this.gated(() => this.onEach(operation));
   }
 
-  /** Runs an operation on every member, and drops those that disagree. See `gated`. */
+  /** Runs an operation on every member, and drops those that disagree. Call it within `gated`. */
   async onEach(operation: (place: Place) => Promise<unknown> | undefined): Promise<void> {
     const places = this.#members;
     if (places.length === 1) return void (await operation(places[0] as Place));
@@ -191,18 +204,20 @@ export class Copies {
     throw error;
   }
 
-  /** Reads from the first copy that can. Those that have failed before it are dropped. */
+  /** Reads from the first copy that can, and drops the copies whose files have failed before. */
   async read<Result>(
     operation: (place: Place) => Promise<Result>,
     places = this.readable,
   ): Promise<Result> {
     const { answer, failures } = await firstAnswer(this.#deps.runtime, places, operation);
     if (answer === undefined) throw mostTelling(failures.values());
-    for (const [other, cause] of failures) this.drop(other, cause);
+    for (const [other, cause] of failures) {
+      if (!(cause instanceof HostEnded)) this.drop(other, cause);
+    }
     return answer.result;
   }
 
-  /** Takes a copy out of use. False for the last one, which stays. */
+  /** Takes a copy out of use, and keeps its files. False for the last copy, which stays in use. */
   drop(place: Place, cause: unknown): boolean {
     if (!this.#members.includes(place)) return true;
     if (this.#members.length === 1) return false;
@@ -213,7 +228,7 @@ export class Copies {
     return true;
   }
 
-  /** Records that a place without a copy has failed. */
+  /** Records that a vote-only folder has failed. */
   dismiss(witness: Place, cause: unknown): void {
     if (!this.witnesses.delete(witness)) return;
     witness.problem = cause;
@@ -226,7 +241,7 @@ export class Copies {
     return this.#storing;
   }
 
-  /** In a pause of both gates: makes a witness a member, whose copy is whole and durable. */
+  /** Makes a vote-only folder a member. Both gates are paused, and its copy is verified. */
   async admit(place: Place): Promise<void> {
     this.witnesses.delete(place);
     place.problem = undefined;
@@ -247,9 +262,9 @@ export class Copies {
     this.#binding = [roster];
   }
 
-  /** Makes places that have this blank stamp the copies of a node that has stored nothing yet. */
+  /** Makes folders that have this blank record the copies of a node that has stored nothing yet. */
   beginEmpty(
-    stamp: Omit<Stamp, 'placeId'>,
+    stamp: SharedStamp,
     members: readonly Place[],
     wanted: number,
     founders: Roster,
@@ -271,6 +286,35 @@ export class Copies {
     // Each change that waits for it gets the error, and so does `onFailure`.
     this.#storing.catch(() => undefined);
     return this.#storing;
+  }
+
+  /** Has the next roster record which copies were away at this startup. See `absences.ts`. */
+  noteAbsences(absences: Absence[]): void {
+    if (this.#stamp !== undefined) this.#stamp = { ...this.#stamp, absences };
+  }
+
+  /**
+   * Raises the progress counter if the metadata has changed, so that a startup can tell an image
+   * from before the change (spec: O-83b). No change waits for this. One call at a time.
+   */
+  async recordProgress(isStopping = false): Promise<void> {
+    const members = this.#members;
+    const isSteady = (): boolean => this.#storing === undefined && this.#members === members;
+    if (!this.#hasChanged || this.#stored === undefined || this.#failure !== undefined) return;
+    if (!isSteady() || this.voters.length < 2) return;
+    this.#hasChanged = false;
+    const progress = ++this.#counters.progress;
+    if (!(await this.#tellProgress(members)) || !isSteady()) {
+      this.#hasChanged = true;
+      return;
+    }
+    this.#counters.commonProgress = progress;
+    // A startup lacks at most M drives, so M + 1 vote-only folders are enough. They take turns.
+    const witnesses = [...this.witnesses]
+      .filter(({ drive }) => drive.pace === 'prompt')
+      .sort((a, b) => (a.stamp?.commonProgress ?? 0) - (b.stamp?.commonProgress ?? 0));
+    const told = isStopping ? [...members, ...witnesses] : witnesses.slice(0, this.#wanted);
+    await within(this.#deps.runtime, WITNESS_WAIT_MS, this.#tellProgress(told));
   }
 
   /** Ends all changes, because the last copy is lost. */
@@ -327,19 +371,19 @@ export class Copies {
   }
 
   async #storeOnce(): Promise<void> {
-    const { nodeId, ...before } = this.#stamp as Omit<Stamp, 'placeId'>;
+    const { nodeId, absences = [], ...before } = this.#stamp as SharedStamp;
     const members = this.#members;
     const roster = this.#nextRoster();
     const history = historyOf(before.history, [roster.generation]);
     const announced = [...this.#binding.slice(1), roster];
-    this.#stamp = { nodeId, roster: before.roster, history, announced };
-    // A copy that has lost its stamp may have lost more, and must not be the reason to drop
+    this.#stamp = { nodeId, roster: before.roster, history, announced, absences };
+    // A copy that has lost its record may have lost more, and must not be the reason to drop
     // another.
     await this.onEach((place) => place.check().then(() => this.#tell(place)));
     const quorum = this.#members === members ? await this.#gatherQuorum(roster) : [];
     if (this.#members !== members) return;
     assertAnnounced(roster, this.#binding, quorum);
-    this.#stamp = { nodeId, roster, history };
+    this.#stamp = { nodeId, roster, history, absences };
     this.#binding = [roster];
     await this.onEach((place) => this.#tell(place));
     this.#stored = roster;
@@ -350,12 +394,33 @@ export class Copies {
   }
 
   #tell(place: Place): Promise<void> {
-    return place.write({ ...(this.#stamp as Stamp), placeId: place.id as string });
+    const placeId = place.id as string;
+    return place.write({ ...(this.#stamp as SharedStamp), ...this.#counters, placeId });
+  }
+
+  /** Whether all have stored the counters. A full drive may fail at this, and keep its copy. */
+  async #tellProgress(places: readonly Place[]): Promise<boolean> {
+    const tell = async (place: Place): Promise<boolean> => {
+      await place.check();
+      // A new roster may have been begun meanwhile, whose steps must keep their order.
+      if (this.#storing !== undefined || !this.voters.includes(place)) return false;
+      await this.#tell(place);
+      return true;
+    };
+    const results = places.map((place) =>
+      tell(place).catch((error) => {
+        const text = `${place.path} has not recorded the node's progress: ${messageOf(error)}`;
+        this.#deps.logger.log('debug', text);
+        return false;
+      }),
+    );
+    return !(await Promise.all(results)).includes(false);
   }
 
   /**
-   * The members have the announcement. If they are too few the witnesses get it, and at last the
-   * copies that were dropped, whose drives may be sound. Their stamps still claim those copies.
+   * Announces a roster to further folders until a quorum has it. The members have it already. The
+   * vote-only folders come next, and last the dropped copies, whose drives may be sound. The record
+   * of a dropped copy still claims that copy afterwards.
    */
   async #gatherQuorum(roster: Roster): Promise<Place[]> {
     const told = [...this.#members];
@@ -367,7 +432,7 @@ export class Copies {
         told.push(place);
       });
       const decided = (vote: Promise<void>) => vote.then(() => isEnough() || Promise.reject());
-      // A place that has failed is named below, or dismissed at its next stamp.
+      // A folder that has failed is named below, or dismissed when it gets its next record.
       return Promise.allSettled([Promise.any(votes.map(decided))]);
     };
     if (!isEnough()) await ask(this.witnesses, (place) => this.#tell(place));

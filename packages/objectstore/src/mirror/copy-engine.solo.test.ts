@@ -16,7 +16,8 @@ async function setUp(hostRelease: string) {
     activity: async () => `${state.isCompacting && state.tables++}`,
   };
   const fileSystem = { pin: async () => ({ fs: { tryLock: async () => ({}) } }) };
-  const start = ({ onMessage: post }) => {
+  const start = ({ onMessage: post, onExit }) => {
+    state.endHost = onExit;
     const host = new Host({ runtime, fileSystem, engine, release: hostRelease, post });
     return { post: (text) => host.receive(text), kill: () => state.kills++ };
   };
@@ -25,7 +26,7 @@ async function setUp(hostRelease: string) {
   const copyEngine = { open: async () => 'here' };
   const platform = { runtime, release: '1', hosts: { start }, copyEngine };
   const options = { ...common, platform, logger: loggerInto(state.log), needsHost: () => true };
-  const copy = new CopyEngine({ ...common, drive }, options);
+  const copy = new CopyEngine({ ...common, drive }, options, () => undefined);
   return { runtime, drive, state, copy, rows: await copy.open('open', '/om/db') };
 }
 
@@ -45,4 +46,17 @@ test('a copy whose host cannot be used runs in the node, and says so', async () 
   assert.deepEqual([rows, state.kills], ['here', 1]);
   assert.equal(copy.problem, 'release 2 was installed while 1 runs');
   assert.match(state.log.join(), /^warn the metadata in \/copy has no process of its own/);
+});
+
+test('a host that has ended is replaced, until three have crashed within an hour', async () => {
+  const { runtime, state, copy, rows } = await setUp('1');
+  const endWith = (reason: string) => {
+    state.endHost(reason);
+    return copy.open('open', '/om/db');
+  };
+  assert.equal(copy.hasLost(await endWith('SIGBUS')), false);
+  assert.equal(copy.hasLost(rows), true);
+  await runtime.advance(3_600_000);
+  for (const reason of ['SIGBUS', 'SIGKILL', 'SIGABRT', 'SIGKILL']) await endWith(reason);
+  await assert.rejects(endWith('SIGBUS'), /keeps crashing \(SIGBUS\)/);
 });

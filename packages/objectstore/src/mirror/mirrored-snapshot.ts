@@ -1,10 +1,19 @@
 import { allFinished } from '../common/tasks.js';
-import type { StoredPage, StoredRange, StoredRows, StoredSnapshot } from '../db/engine/types.js';
+import { digestPage } from '../db/engine/pages.js';
+import type {
+  Digest,
+  StoredPage,
+  StoredRange,
+  StoredRows,
+  StoredSnapshot,
+} from '../db/engine/types.js';
+import { HostEnded } from '../db/host/host-link.js';
 import type { Copies } from './copies.js';
 import type { KeyRanges } from './key-ranges.js';
 import type { Place } from './place.js';
 
-export const noCopyLeft = (): Error => new Error('no copy of the metadata has this state any more');
+/** A host takes its snapshots with it, and so does a copy that is dropped. */
+const noCopyLeft = (): Error => new HostEnded('no copy of the metadata has this state any more');
 
 /** The same state in each copy, so that a read can go on in another when one fails. */
 export class MirroredSnapshot implements StoredSnapshot {
@@ -52,6 +61,11 @@ export class MirroredSnapshot implements StoredSnapshot {
   scan(range: StoredRange, count: number): Promise<StoredPage> {
     const turn = this.#turnOf(range.from);
     return this.#read(turn, ({ engine }, one) => engine.scan(() => one.scan(range, count)));
+  }
+
+  digest(before: Digest, count: number): Promise<Digest> {
+    const turn = this.#turnOf(before.from ?? '');
+    return this.#read(turn, ({ engine }, one) => engine.scan(() => digestPage(one, before, count)));
   }
 
   /** The instance of a dropped copy is closed with its snapshots. */

@@ -3,12 +3,14 @@ import type { Logger, Runtime } from 'kontiki';
 import { randomUuid } from '../common/ids.js';
 import { logEvent } from '../common/log-events.js';
 import { assertRule } from '../model/rules.js';
+import { mayBeFurther } from './absences.js';
 import type { Copies } from './copies.js';
 import { divergenceText } from './former-copies.js';
 import { databasesOf } from './mirrored-rows.js';
+import { beginToKeep, finishKeeping } from './outdated-copy.js';
 import type { Admission, Place } from './place.js';
-import { hasDiverged, isCovered, type Roster, type Stamp } from './roster.js';
-import { copyTree, treeOf } from './trees.js';
+import { hasDiverged, isCovered, isOfCopy, type Roster, type SharedStamp } from './roster.js';
+import { copyTree, type Tree, treeOf } from './trees.js';
 
 export interface CopyContext {
   readonly copies: Copies;
@@ -22,8 +24,9 @@ export interface CopyContext {
 const MIN_FREE_BYTES = 2 * 1024 * 1024;
 
 /**
- * Makes a place a witness, without any copy. What it has is removed if the current copies are known
- * to have all of that, and is set aside otherwise (spec: O-85).
+ * Makes a metadata folder vote-only. A copy in it is kept as an outdated one if the current copies
+ * are known to have all its writes, and is set aside otherwise (spec: O-85). Only what an
+ * unfinished copy has left is removed.
  */
 export async function claim(context: CopyContext, place: Place): Promise<void> {
   const { copies } = context;
@@ -33,8 +36,9 @@ export async function claim(context: CopyContext, place: Place): Promise<void> {
   // A witness keeps its id, and so its vote, for as long as its copy takes.
   if (copies.witnesses.has(place)) {
     await place.check();
-    await place.write({ ...(copies.stamp as Stamp), placeId: place.id as string });
+    await place.write({ ...(copies.stamp as SharedStamp), placeId: place.id as string });
   } else await takeOver(context, place);
+  await finishKeeping(place);
   await place.clear();
   place.problem = undefined;
   copies.witnesses.add(place);
@@ -43,16 +47,20 @@ export async function claim(context: CopyContext, place: Place): Promise<void> {
 async function takeOver(context: CopyContext, place: Place): Promise<void> {
   const { copies, runtime, logger } = context;
   await place.lock(context.admissionTo(place));
-  const own = copies.stamp as Omit<Stamp, 'placeId'>;
+  const own = copies.stamp as SharedStamp;
   checkMounted(place, own.roster);
   const { stamp } = place;
-  if (stamp?.nodeId !== own.nodeId || !isCovered(stamp, own.history)) {
+  const isKnown = stamp?.nodeId === own.nodeId && isCovered(stamp, own);
+  if (!isKnown || (await mayBeFurther(place, stamp, own))) {
     const isDiverged = hasDiverged(stamp, own);
     const folder = await place.setAside(isDiverged);
     const event = logEvent({ code: 'metadata-set-aside' });
-    const text = `${place.path} had metadata of another history, which is kept in ${folder}`;
+    const what = isKnown ? 'that may have later changes' : 'of another history';
+    const text = `${place.path} had metadata ${what}, which is kept in ${folder}`;
     if (folder !== undefined) logger.log('warn', text, event);
     if (folder !== undefined && isDiverged) logger.log('error', divergenceText(folder));
+  } else if (isOfCopy(stamp) && (await place.contents()).length > 0) {
+    await beginToKeep(place, stamp.roster.generation, own.history);
   }
   await place.syncPath();
   // With a new id, no roster that a crash may bring back names this place as a member.
@@ -65,11 +73,17 @@ function checkMounted({ path, mountPoint = path }: Place, { lastDirectory }: Ros
   throw new Error(`no drive is mounted at ${lastDirectory.mountPoint}`);
 }
 
+function checkSameFiles(source: Tree, copy: Tree): void {
+  const [name] = [...source].find(([one, digest]) => copy.get(one) !== digest) ?? [];
+  if (name !== undefined) throw new Error(`its new ${name.slice(1)} differs from its source`);
+}
+
 /**
  * The databases are copied while the node goes on. The logs and the other files are small, and are
  * copied while their changes wait. That takes an fsync for each file and folder, so the databases
  * go on flushing, also to the new copy, and wait only for the new roster.
- * A crash before the new roster leaves a witness with some files.
+ * Each part is compared with its source before the roster names the copy (spec: O-86d). A crash
+ * before the new roster leaves a vote-only folder with some files.
  */
 export async function makeCopy(context: CopyContext, place: Place): Promise<void> {
   const { copies, signal } = context;
@@ -87,8 +101,10 @@ export async function makeCopy(context: CopyContext, place: Place): Promise<void
       const open = databasesOf(copies);
       const source = copies.readable[0] as Place;
       const isOpaque = (name: string): boolean => open.some((rows) => rows.name === name);
-      const tree = await treeOf(source, { isOpaque });
+      const listing = { isOpaque, hasDigests: true };
+      const tree = await treeOf(source, listing);
       await copyTree(source, tree, place);
+      checkSameFiles(tree, await treeOf(place, listing));
       // A source that was emptied or unmounted meanwhile would have given too few files.
       await source.check();
       await copies.batches.paused(async () => {

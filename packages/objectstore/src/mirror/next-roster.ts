@@ -2,7 +2,8 @@
 import type { Runtime } from 'kontiki';
 import { isOutOfSpace } from '../drive/errors.js';
 import type { Place } from './place.js';
-import { isBlank, type Roster, type Stamp } from './roster.js';
+import { isBlank, type Roster, type SharedStamp } from './roster.js';
+import { isOfProcess } from './shortfall.js';
 
 export function entryOf(
   { device, path, isDirectory }: Place,
@@ -25,22 +26,23 @@ interface InUse {
 /** It has no quorum yet. */
 export function nextRoster(
   runtime: Runtime,
-  { roster, history, announced = [] }: Omit<Stamp, 'placeId'>,
+  { roster, history, announced = [] }: SharedStamp,
   { members, voters, wanted }: InUse,
   known: readonly Place[],
 ): Roster {
   const { path, mountPoint } = voters.find(({ isDirectory }) => isDirectory) ?? {};
   const lastDirectory = path && mountPoint ? { path, mountPoint } : roster.lastDirectory;
   const generations = [...history, ...announced.map((one) => one.generation)];
+  const hasLostTo = (isCause: (problem: unknown) => boolean): boolean =>
+    known.some(({ id = '', problem }) => roster.members.includes(id) && isCause(problem));
   const hasRisen = !isBlank({ roster }) && (wanted > roster.wanted || roster.isGrowing === true);
-  const wasFull =
-    roster.wasFull === true ||
-    known.some(({ id = '', problem }) => roster.members.includes(id) && isOutOfSpace(problem));
+  const isGrowing = hasRisen || hasLostTo(isOfProcess);
+  const wasFull = roster.wasFull === true || hasLostTo(isOutOfSpace);
   return {
     generation: nextGeneration(runtime, Math.max(0, ...generations)),
     members: members.map(({ id }) => id as string),
     wanted,
-    ...(hasRisen && members.length < wanted && { isGrowing: true }),
+    ...(isGrowing && members.length < wanted && { isGrowing }),
     ...(wasFull && members.length < wanted && { wasFull }),
     places: voters.map((one) => entryOf(one, one.id as string)),
     ...(lastDirectory && { lastDirectory }),

@@ -13,8 +13,9 @@ import type { StoreRuntime } from '../rpc/transport.js';
 import { Ballast } from './ballast.js';
 import { CopyEngine, type EngineOptions, type EnginePlatform } from './copy-engine.js';
 import { assertUnclaimed } from './invariants.js';
+import { isOutdatedCopy } from './outdated-copy.js';
 import { decodeStamp, encodeStamp, STAMP_FILE, type Stamp } from './roster.js';
-import { isMirrored, type Root, UPDATE_FOLDER } from './trees.js';
+import { isOfContents, type Root } from './trees.js';
 
 export interface PlacePlatform extends EnginePlatform {
   readonly runtime: StoreRuntime;
@@ -27,6 +28,7 @@ export interface PlaceOptions extends EngineOptions {
   readonly drives: DriveStates;
   isIndispensable(place: Place): boolean;
   onHung(place: Place): void;
+  onHostEnded(place: Place): void;
 }
 
 /** Each of these rejects if the node must not write there. Nothing is written before they pass. */
@@ -79,6 +81,8 @@ export class Place {
   problem: unknown;
   /** This process has removed whatever it had, and has put nothing there since. */
   isClean = false;
+  /** The folder in which it may still keep its previous copy. See `outdated-copy.ts`. */
+  outdatedCopy: string | undefined;
   /** The reads that have taken so long that another copy was asked, and have not ended. */
   lateReads = 0;
   readonly #platform: PlacePlatform;
@@ -94,7 +98,7 @@ export class Place {
     this.isDirectory = isDirectory;
     this.#platform = platform;
     this.timeoutMs = timeoutMs;
-    this.engine = new CopyEngine(this, options);
+    this.engine = new CopyEngine(this, options, () => options.onHostEnded(this));
     this.ballast = new Ballast(platform.runtime);
     this.drive = new Drive({
       path,
@@ -158,7 +162,8 @@ export class Place {
       const found = await this.#readStamp();
       // After a write that has failed, either of two stamps may be there.
       const isOwn = found?.placeId === stamp.placeId;
-      if (!isOwn || found.roster.generation < stamp.roster.generation) {
+      const hasGoneBack = (found?.progress ?? Number.POSITIVE_INFINITY) < (stamp.progress ?? 0);
+      if (!isOwn || found.roster.generation < stamp.roster.generation || hasGoneBack) {
         throw new Error(`its file ${STAMP_FILE} is gone, corrupt or replaced`);
       }
     });
@@ -189,6 +194,8 @@ export class Place {
       throw error;
     });
     await fs.removeTree(`${path}/${SCRATCH_FOLDER}`);
+    const outdated = (await namesIn(fs, path)).find(isOutdatedCopy);
+    this.outdatedCopy = outdated && join(path, outdated);
     this.device = (await fs.deviceOf(path)).drive;
     if (this.isDirectory) this.mountPoint = (await mountPointOf(fs, path)).top;
   }
@@ -207,8 +214,7 @@ export class Place {
 
   /** The names of the files and folders that make up its copy. */
   async contents(): Promise<string[]> {
-    const names = await namesIn(this.fs, this.path);
-    return names.filter((name) => isMirrored(name) || name === UPDATE_FOLDER);
+    return (await namesIn(this.fs, this.path)).filter(isOfContents);
   }
 
   /** Removes a copy that its stamp no longer claims. */
@@ -228,19 +234,30 @@ export class Place {
   /** Moves its copy into a new folder, which is then a node's directory. Returns that folder. */
   async setAside(isDiverged = false): Promise<string | undefined> {
     const { fs, path } = this;
-    const names = await this.contents();
     const unfinished = join(path, UNFINISHED_COPY);
-    if (names.length === 0 && !(await fs.exists(unfinished))) return undefined;
+    if ((await this.contents()).length === 0 && !(await fs.exists(unfinished))) return undefined;
     await createDirectory(fs, unfinished);
     if (isDiverged) await writeFile(fs, join(unfinished, DIVERGED_FILE), async () => undefined);
-    for (const name of names) await fs.rename(join(path, name), join(unfinished, name));
-    await fs.syncDirectory(unfinished);
+    await this.moveContentsTo(unfinished);
+    return await this.nameAsFormer(unfinished);
+  }
+
+  /** Durably moves its copy into one of its folders. */
+  async moveContentsTo(folder: string): Promise<void> {
+    const { fs, path } = this;
+    for (const name of await this.contents()) await fs.rename(join(path, name), join(folder, name));
+    await fs.syncDirectory(folder);
+  }
+
+  /** Gives one of its folders the name of a copy that was set aside, and returns the new path. */
+  async nameAsFormer(folder: string): Promise<string> {
+    const { fs, path } = this;
     let number = 1;
     while (await fs.exists(`${path}/copy.former-${number}`)) number++;
-    const folder = `${path}/copy.former-${number}`;
-    await fs.rename(unfinished, folder);
+    const former = `${path}/copy.former-${number}`;
+    await fs.rename(folder, former);
     await fs.syncDirectory(path);
-    return folder;
+    return former;
   }
 
   async #readStamp(fs = this.fs): Promise<Stamp | undefined> {

@@ -97,6 +97,9 @@ export class Places {
       needsHost: () => this.#hasSeveralDisks || (this.copies?.wanted ?? 1) > 1,
       isIndispensable: (one) => !signal.aborted && this.copies?.needs(one) === true,
       onHung: (one) => this.copies?.drop(one, one.drive.timeout),
+      onHostEnded: (one) => {
+        for (const holder of this.copies?.holders ?? []) holder.reopen?.(one);
+      },
     });
     this.#byPath.set(path, place);
     return place;

@@ -1,12 +1,13 @@
-/** Every way in which two to six drives can fail and return, with the real `Copies`. */
+/** Every way in which two to six drives can fail and return, with the real decisions. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NULL_LOGGER, nodeRuntime } from 'kontiki';
 import { SeededRandom } from 'kontiki/testing';
 import { Copies } from './copies.js';
-import { foundersOf, standingOf } from './quorum.js';
-import { blankStamp, historyOf, isCurrent, isOfCopy } from './roster.js';
+import { foundersOf } from './quorum.js';
+import { blankStamp, isOfCopy } from './roster.js';
+import { decideStartup } from './startup-decision.js';
 
 /** Its clock stands still, so an abandoned announcement often has the highest generation. */
 const runtime = {
@@ -21,6 +22,7 @@ Error.stackTraceLimit = 0;
 class FakePlace {
   budget = Infinity;
   last = 0;
+  drive = { pace: 'prompt' };
 
   constructor(state) {
     Object.assign(this, state, { device: state.id, path: state.id, budget: Infinity });
@@ -68,21 +70,24 @@ class Machine {
   /** Whether these drives start the node. If they do, no copy may be stale. */
   start(bits) {
     const here = this.subset(bits);
-    const { latest, announced, isProven } = standingOf(here.map(({ stamp }) => stamp));
-    if (!isProven) return false;
-    const members = here.filter(({ stamp }) => isCurrent(stamp, latest));
-    if (members.length === 0 || members.some(({ last }) => last < this.acknowledged)) {
+    const found = here.map(({ path, stamp }) => ({ path, stamp, isNamed: true, names: [] }));
+    const decision = decideStartup(found, false);
+    if (decision.kind !== 'copies') return false;
+    const placesOf = (folders) => folders.map(({ path }) => this.places[path]);
+    const [members, images] = [placesOf(decision.members), placesOf(decision.images)];
+    if (members.some(({ last }) => last < this.acknowledged)) {
       assert.fail(`the drives ${here.map(({ id }) => id)} start without an acknowledged write`);
     }
-    const history = historyOf(...members.map(({ stamp }) => stamp.history));
     const witnesses = here.filter(({ stamp }) => !isOfCopy(stamp));
-    this.#open(members, witnesses, { nodeId: 'node', roster: latest, history, announced });
+    this.#open([...members, ...images], witnesses, decision.stamp);
+    this.images = images;
     return true;
   }
 
   async write({ renews = false } = {}) {
     const last = ++this.attempts;
     try {
+      for (const place of this.images?.splice(0) ?? []) this.copies.drop(place, new Error('image'));
       if (renews) await this.copies.store();
       await this.copies.change((place) => place.change({ last }));
     } catch (error) {
@@ -130,6 +135,24 @@ for (let drives = 2; drives <= 6; drives++) {
           assert.ok(isTaken || budgets.filter(Number.isFinite).length > parity, `${budgets}`);
           await machine.explore(drives <= 4 ? 2 : 1);
         }
+      }
+    });
+
+    test(`${name} start from no image of one copy, whichever M are late`, async () => {
+      for (const isStopping of [false, true]) {
+        const machine = await Machine.found(drives, parity);
+        const image = { ...machine.places[0] };
+        // Without a stop, the members learn only in the second round that all have had the first.
+        for (let round = 0; round < (isStopping ? 1 : 2); round++) {
+          assert.ok(await machine.write());
+          await machine.copies.recordProgress(isStopping);
+        }
+        Object.assign(machine.places[0], image);
+        for (let bits = 1; bits < all; bits++) {
+          if (machine.subset(all - bits).length <= parity) machine.start(bits);
+        }
+        assert.ok(machine.start(all) && (await machine.write({ renews: true })));
+        await machine.explore(1);
       }
     });
 

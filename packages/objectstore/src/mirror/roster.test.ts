@@ -41,8 +41,8 @@ test('a copy is current if the latest roster names it, and was announced to it',
   assert.equal(isCurrent(stampOf('a1', before, [4, 5]), latest), true);
   assert.equal(isCurrent(stampOf('a1', before), latest), false);
   assert.equal(isCurrent(stampOf('b1', before, [4, 5]), latest), false);
-  assert.equal(isCovered(stampOf('b1', before), [4, 5]), true);
-  assert.equal(isCovered(stampOf('b1', rosterOf('b1', 'a1 b1', 2, 6)), [4, 5]), false);
+  assert.equal(isCovered(stampOf('b1', before), { history: [4, 5] }), true);
+  assert.equal(isCovered(stampOf('b1', rosterOf('b1', 'a1 b1', 2, 6)), { history: [4, 5] }), false);
 });
 
 test('a copy has diverged if it has used a roster that the current ones should know', () => {

@@ -28,6 +28,9 @@ const PLAN = 'plan';
 export const isMirrored = (name: string): boolean =>
   /^(node\.json(\.tmp)?|master\.key|(om|scm|datanode|s3)(\.staged)?)$/.test(name);
 
+/** Whether a name at the top of a metadata folder belongs to its copy. */
+export const isOfContents = (name: string): boolean => isMirrored(name) || name === UPDATE_FOLDER;
+
 /** What the store only keeps for an operator stays in the copies in which it was set aside. */
 const isSetAside = (name: string): boolean => /\.(former|corrupt)-\d+$/.test(name);
 

@@ -9,7 +9,7 @@ test('a node that is restarted every five days still scrubs its metadata each we
   const runtime = new ManualRuntime();
   const days: number[] = [];
   t.mock.method(Upkeep.prototype, 'scrub', async () => days.push(runtime.clock.nowMs() / DAY_MS));
-  const mirror = { copies: { voters: [], members: [] } };
+  const mirror = { copies: { voters: [], members: [], recordProgress: async () => undefined } };
   const times = { checkMs: DAY_MS / 24, scrubIntervalMs: 7 * DAY_MS };
   for (let start = 0; start < 3; start++) {
     const upkeep = new Upkeep({ mirror, runtime, logger: NULL_LOGGER, wish() {}, ...times });

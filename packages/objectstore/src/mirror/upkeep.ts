@@ -10,6 +10,7 @@ import { messageOf } from '../model/errors.js';
 import type { Mirror } from './mirror.js';
 import { databasesOf } from './mirrored-rows.js';
 import { type CopyContext, claim, makeCopy } from './new-copy.js';
+import { discardOutdated } from './outdated-copy.js';
 import type { Place } from './place.js';
 import { type Candidate, choosePlaces } from './placement.js';
 import { survivesParity } from './quorum.js';
@@ -75,6 +76,7 @@ export class Upkeep {
     const tasks = new Tasks(runtime, logger, signal);
     tasks.every(checkMs / 2, 'check the metadata', () => this.#check().then(() => this.#release()));
     tasks.every(checkMs / 2, 'copy the metadata', () => this.adjust());
+    tasks.every(checkMs, 'record the progress', () => mirror.copies.recordProgress());
     tasks.every(checkMs, 'keep the ballast', () => this.adjustBallast());
     tasks.every(CHECKS_PER_COMPARISON * checkMs, 'compare the metadata', () =>
       this.#compare(false),
@@ -225,13 +227,30 @@ export class Upkeep {
       await this.#attempt(place, () => this.#fill(place));
       this.target = undefined;
     }
-    // An outdated copy is better than none, so it stays until all that are wanted are there.
-    if (!chosen.every((place) => copies.members.includes(place))) return;
-    for (const place of copies.members.filter((one) => !chosen.includes(one))) {
-      await copies.retire(place);
-      await this.#attempt(place, () => claim(this.#context, place));
+    // A copy that is not chosen stays in use until all that are chosen are there.
+    if (chosen.every((place) => copies.members.includes(place))) {
+      for (const place of copies.members.filter((one) => !chosen.includes(one))) {
+        await copies.retire(place);
+        await this.#attempt(place, () => claim(this.#context, place));
+      }
+      await this.#enlist(candidates.map(({ place }) => place));
     }
-    await this.#enlist(candidates.map(({ place }) => place));
+    await this.#discardReplaced();
+  }
+
+  /** Removes each outdated copy that has a successor, in its own folder or in another (O-85b). */
+  async #discardReplaced(): Promise<void> {
+    const { copies, signal } = this.#context;
+    for (const place of copies.voters) {
+      const { members, wanted, stamp } = copies;
+      const isReplaced = members.includes(place) || members.length >= wanted;
+      if (place.outdatedCopy === undefined || !isReplaced || signal.aborted) continue;
+      // The roster that names the successor must be durable, which a change waits for.
+      await copies.change(() => undefined);
+      // After a failure, the next startup tries again.
+      place.outdatedCopy = undefined;
+      await discardOutdated(place, stamp?.history ?? []);
+    }
   }
 
   /** The places that have a copy, and those that are offered for one. */

@@ -43,10 +43,17 @@ onFourDrives('hosts are replaced, and end with their node', async ({ machine, ob
   await untilClean(machine);
   assert.deepEqual(await failedDisks(machine), []);
 
+  // The node starts again only if a read finds all hosts gone.
   for (const pid of hosts()) process.kill(pid, 'SIGKILL');
   await Promise.allSettled([objects.add()]);
-  await eventually('the restart', () => said('serves again'), WAIT_MS);
+  const serves = () =>
+    objects.add().then(
+      () => true,
+      () => false,
+    );
+  await eventually('a write', serves, WAIT_MS);
   await objects.verify();
+  assert.ok(!said('is not used'), machine.log.join('\n'));
 
   for (const end of ['stop', 'kill']) {
     const others = withDescendants(machine.child.pid).slice(1);

@@ -216,7 +216,10 @@ const OUT_OF_REACH: readonly Exception[] = [
 
 const BY_CRASHES = [
   ['sync mirror/place.ts clear:', 'no file of a cleared copy'],
-  ['sync mirror/place.ts setAside: fs.syncDirectory(path)', 'set aside whole'],
+  ['sync mirror/place.ts nameAsFormer:', 'set aside whole'],
+  ['sync mirror/outdated-copy.ts finishKeeping:', 'kept and put back whole'],
+  ['sync mirror/outdated-copy.ts putBackOutdated: fs.', 'kept and put back whole'],
+  ['guard mirror/outdated-copy.ts discardOutdated:', 'kept and put back whole'],
   ['sync mirror/trees.ts syncFolders:', 'an update leaves'],
   ['guard mirror/trees.ts finishUpdate: record', 'an update leaves'],
   ['sync mirror/trees.ts finishUpdate: fs.syncDirectory(folder)', 'a plan is durable'],
@@ -230,11 +233,6 @@ const OF_COPIES: readonly Exception[] = [
     reason: 'It saves an fsync: a folder that does not exist has no plan, and nothing to remove.',
   },
   {
-    mutant: 'rule mirror: the logs are not made equal',
-    reason: 'Copies that differ are mostly dropped at their next change, and made anew.',
-    test: ['mirror/mirror.io.test.ts', 'a start makes the files'],
-  },
-  {
     mutant: 'guard node/gateway/thread-drives.ts',
     reason: 'The simulator has no slow clients, and so no spool.',
     test: ['node/metadata/admission.test.ts', 'a gateway thread spools only'],
@@ -244,7 +242,11 @@ const OF_COPIES: readonly Exception[] = [
     reason: 'The ballast holds no data.',
     test: ['mirror/ballast.test.ts', 'the ballast stays'],
   },
-  ...['place.ts setAside: fs.syncDirectory(unfinished)', 'trees.ts stageUpdate:'].map((site) => ({
+  ...[
+    'place.ts moveContentsTo:',
+    'outdated-copy.ts putBackOutdated: place.',
+    'trees.ts stageUpdate:',
+  ].map((site) => ({
     mutant: `sync mirror/${site}`,
     reason: "It is for file systems that reorder a folder's changes. The simulated one does not.",
   })),
@@ -256,15 +258,9 @@ const OF_COPIES: readonly Exception[] = [
     }),
   ),
   {
-    mutant: 'rule mirror: a node keeps one copy too few',
-    reason: 'The faults spare a node that has too few copies, as it does for a while after a loss.',
-    test: ['node/metadata/mirror.slow.test.ts', 'follows a later policy'],
-  },
-  {
-    mutant: 'rule mirror: a database that lacks the last batch',
-    reason:
-      'It takes a crash between the writes of one batch, and later the loss of the first copy.',
-    test: ['node/metadata/mirror.slow.test.ts', 'a database that is behind'],
+    mutant: 'rule mirror: a new database is not compared',
+    reason: 'It takes a drive or an engine that confirms a write and loses it.',
+    test: ['node/metadata/new-copy.test.ts', 'lacks a row of its source'],
   },
 ];
 

@@ -42,6 +42,7 @@ const LOGGED: readonly (readonly [name: string, code: LogEvent['code']])[] = [
   ['copy of the metadata made', 'metadata-copied'],
   ['copy of the metadata dropped', 'metadata-copy-dropped'],
   ['copy of the metadata set aside', 'metadata-set-aside'],
+  ['host replaced', 'host-ended'],
   ['pipeline failed', 'pipeline-failed'],
   ['snapshot taken', 'snapshot-taken'],
   ['torn log record cut', 'torn-record-truncated'],
@@ -54,6 +55,7 @@ const LOGGED: readonly (readonly [name: string, code: LogEvent['code']])[] = [
 
 const REMOVED: readonly (readonly [name: string, path: RegExp])[] = [
   ['pack removed', /\.pack$/],
+  ['outdated copy of the metadata removed', /copy\.outdated-\d+\/node\.json$/],
   ['block file removed', /\.block$/],
   ['log of a pipeline purged', /datanode\/raft\/.*log_\d+-/],
   ['log of a service purged', /(om|scm)\/raft\/.*log_\d+-/],
@@ -68,6 +70,7 @@ const CALLED: readonly (readonly [name: string, method: string])[] = [
 const OTHERS = [
   'status without findings',
   'safe to stop',
+  'served from a recent image',
   'served bytes checked',
   'kept lookup checked',
   'read corrupted in transit',

@@ -6,6 +6,12 @@ import { test } from 'node:test';
 import { SimDisk, SimWorld } from 'kontiki/internal/simulator';
 import { replaceFile } from '#src/common/files.js';
 import { DriveStates } from '#src/drive/drive-state.js';
+import {
+  beginToKeep,
+  discardOutdated,
+  finishKeeping,
+  putBackOutdated,
+} from '#src/mirror/outdated-copy.js';
 import { Place } from '#src/mirror/place.js';
 import { finishUpdate, type Root, stageUpdate, treeOf } from '#src/mirror/trees.js';
 import { createDirectory, type StoreFileSystem } from '#src/rpc/file-system.js';
@@ -148,5 +154,38 @@ test('no file of a cleared copy comes back', async () => {
     await run(async (_, locked) => (await locked('/copy')).clear());
     disk.losePower();
     assert.deepEqual(await filesIn('/copy'), {});
+  }
+});
+
+test('an outdated copy is kept and put back whole, and goes only if covered (O-85b)', async () => {
+  const keep: Task = async (_, locked) => {
+    const place = await locked('/copy');
+    if (place.outdatedCopy === undefined) await beginToKeep(place, 7, []);
+    await finishKeeping(place);
+  };
+  const putBack: Task = async (_, locked) => putBackOutdated(await locked('/copy'));
+  for (let seed = 0; seed < 60; seed++) {
+    const { disk, run, fill, filesIn } = machineOf(seed);
+    const interrupted = async (task: Task, steps = 1 + (seed % 30)): Promise<void> => {
+      const isDone = await run(task, steps);
+      disk.losePower();
+      if (!isDone) await run(task);
+    };
+    const filesInEach = async (...paths: string[]) => {
+      const found = [];
+      for (const path of paths) found.push(await filesIn(path));
+      return found;
+    };
+    await fill('/copy', OLD);
+    await interrupted(keep);
+    assert.deepEqual(await filesInEach('/copy', '/copy/copy.outdated-7'), [{}, OLD], `${seed}`);
+    await fill('/copy', NEW);
+    await interrupted(putBack);
+    assert.deepEqual(await filesInEach('/copy', '/copy/copy.former-1'), [OLD, NEW], `${seed}`);
+    await run(keep);
+    const isCovered = seed % 2 === 0;
+    await run(async (_, locked) => discardOutdated(await locked('/copy'), isCovered ? [7] : [6]));
+    const left = [...disk.tree.folder('/copy').entries.keys()].filter((one) => /^copy/.test(one));
+    assert.deepEqual(left.sort(), ['copy.former-1', ...(isCovered ? [] : ['copy.former-2'])]);
   }
 });

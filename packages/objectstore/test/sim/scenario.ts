@@ -3,6 +3,7 @@
 import { mix, SeededRandom } from 'kontiki/internal/simulator';
 import type { Redundancy } from '#src/model/redundancy.js';
 import { CODING_FAULTS } from './faults/coding.js';
+import { COPY_FAULTS } from './faults/copy-faults.js';
 import { DRIVE_FAULTS, MIRROR_FAULTS } from './faults/drive-faults.js';
 import { HOST_FAULTS } from './faults/host-faults.js';
 import { FAULTS, FAULTS_WITHOUT_DIRECTORY, START_FAULTS } from './faults/index.js';
@@ -128,8 +129,9 @@ export function drawReplicated(seed: number): Scenario {
   const random = new SeededRandom(mix(seed, 0x5703e));
   const { founders, joiners } = pickByWeight(random, SHAPES);
   const durationMs = 4000 + random.below(7000);
+  const needCode = [...CODING_FAULTS, ...MIRROR_FAULTS, ...COPY_FAULTS];
   const kinds = random
-    .shuffle(FAULTS.filter((one) => ![...CODING_FAULTS, ...MIRROR_FAULTS].includes(one)))
+    .shuffle(FAULTS.filter((one) => !needCode.includes(one)))
     .slice(0, 3 + random.below(12));
   const operations = OPERATIONS.filter(({ weight }) => weight >= 10 || random.chance(60));
   return {
@@ -191,7 +193,8 @@ function drawCoded(seed: number, shapes = CODED_SHAPES, onlyDisksPercent = 40): 
   const { weight: _, ...shape } = pickByWeight(random, shapes);
   const changes = plan(random, CODING_FAULTS, random.below(4), base.durationMs);
   const count = shape.founders === 1 ? 1 + random.below(3) : 0;
-  const ofDrives = plan(random, [...DRIVE_FAULTS, ...MIRROR_FAULTS], count, base.durationMs);
+  const kinds = [...DRIVE_FAULTS, ...MIRROR_FAULTS, ...COPY_FAULTS];
+  const ofDrives = plan(random, kinds, count, base.durationMs);
   const faults = [...base.faults, ...changes, ...ofDrives].sort((a, b) => a.atMs - b.atMs);
   const upgrade = seed % 7 === 3 && { upgradeAtMs: 3000 };
   const coded = { ...base, ...shape, ...upgrade, largePercent: pick(random, [2, 10, 20]), faults };

@@ -23,6 +23,6 @@ export function foldersOf(
 export function isOwnEntry(kind: NodeFolder['kind'], name: string): boolean {
   if (OF_BOTH.test(name)) return true;
   if (kind === 'disk') return OF_DISK.test(name);
-  const plain = name.replace(/\.(former|corrupt)-\d+$/, '');
+  const plain = name.replace(/\.(former|corrupt|outdated)-\d+(\.open)?$/, '');
   return isMirrored(plain) || (name !== 'copy' && OF_DIRECTORY.test(plain));
 }

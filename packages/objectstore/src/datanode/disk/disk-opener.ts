@@ -41,6 +41,22 @@ export class DiskOpener {
     this.#formerClusterIds = owner.formerClusterIds;
   }
 
+  /**
+   * The order in which to open these paths. Of a disk and its clone only the first is used, so the
+   * paths come first whose marks the index lists. It looks at all paths at once, so that several
+   * disks that hang take no longer than one.
+   */
+  async currentFirst(paths: readonly string[]): Promise<string[]> {
+    const { queues } = this.#environment;
+    const looks = paths.map((path) =>
+      diskIdByMark({ ...this.#environment, fs: queues.at(path).location.reader }, path),
+    );
+    // The errors recur when the paths are opened.
+    const found = await Promise.allSettled(looks);
+    const current = paths.filter((_, n) => found[n]?.status === 'fulfilled' && found[n].value);
+    return [...new Set([...current, ...paths])];
+  }
+
   /** `find` returns the disk that is in use under an id. */
   async open(
     path: string,

@@ -1,5 +1,5 @@
 import { deepEqual, equal, rejects } from 'node:assert/strict';
-import { renameSync } from 'node:fs';
+import { cpSync, renameSync } from 'node:fs';
 import { test } from 'node:test';
 import { type Logger, nodeRuntime } from 'kontiki';
 import { logEventOf } from '../../common/log-events.js';
@@ -56,13 +56,13 @@ async function oneDisk() {
     fs,
     files,
   };
-  const start = async () => {
+  const start = async (paths = [path]) => {
     const disks = new Disks(
       environment as Environment,
       { clusterId: 'cluster', nodeId: 'node', formerClusterIds: [] },
       { onChange() {}, onPace() {}, mayReturn: () => true, scan: async () => undefined },
     );
-    await disks.open({ disks: [path] }, new Set());
+    await disks.open({ disks: paths }, new Set());
     return disks;
   };
   const bed = {
@@ -96,6 +96,23 @@ test('the return of a disk is logged although its path has had another', async (
   renameSync(`${bed.path}.away`, bed.path);
   await bed.disks.check();
   deepEqual(bed.events, ['disk-failed', 'disk-back']);
+});
+
+test('of a disk and its older clone, the disk is used whichever is named first', async () => {
+  await using bed = await oneDisk();
+  const [path, clone] = [bed.path, `${bed.path}.clone`];
+  await bed.disks.renewMarks();
+  cpSync(path, clone, { recursive: true });
+  await bed.disks.renewMarks();
+  for (const paths of [
+    [clone, path],
+    [path, clone],
+  ]) {
+    await bed.disks.close();
+    bed.disks = await bed.start(paths);
+    const pathsOf = (disks) => disks.map((disk) => disk.path);
+    deepEqual([pathsOf(bed.disks.all), pathsOf(bed.disks.working)], [paths, [path]]);
+  }
 });
 
 test('a disk of another store is not changed, noticed or not (O-80d)', ON_LINUX, async () => {

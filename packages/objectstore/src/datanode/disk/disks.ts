@@ -82,7 +82,7 @@ export class Disks {
    * opens the disks in `usedIds` that no path has led to, so that an omission drops no disk.
    */
   async open(paths: DiskPaths, usedIds: ReadonlySet<string>): Promise<void> {
-    const { index, runtime, queues, logger } = this.#environment;
+    const { index, runtime, logger } = this.#environment;
     const known = await index.all(DISKS);
     const used = known.filter(([id]) => usedIds.has(id));
     await index.flush();
@@ -90,11 +90,7 @@ export class Disks {
     const usesDefault = used.length === 0 || used.some(([, path]) => fallback.includes(path));
     const given = paths.disks.length === 0 && usesDefault ? fallback : paths.disks;
     const named = [...new Set(given.map((path) => resolve(path)))];
-    // Several disks that hang then take no longer than one. The errors recur below.
-    await Promise.allSettled(
-      named.map((path) => queues.at(path).location.reader.exists(`${path}/disk.json`)),
-    );
-    for (const path of named) {
+    for (const path of await this.#opener.currentFirst(named)) {
       const formerId = known.findLast(([, formerPath]) => formerPath === path)?.[0];
       try {
         const disk = await this.#open(path, formerId !== undefined);
@@ -108,6 +104,7 @@ export class Disks {
         this.#markFailed(disk, error);
       }
     }
+    this.all.sort((a, b) => named.indexOf(a.path) - named.indexOf(b.path));
     for (const [id, path] of used) {
       if (this.find(id) !== undefined) continue;
       const own = paths.disks.length === 0 ? fallback : [];

@@ -30,14 +30,24 @@ const MESSAGE_CHARACTERS = loopSize(128 * 1024, 2000);
 /** Node may hang as it starts, if it gets no thread. */
 const GREETING_MS = 30_000;
 
-/** It has the code of a system error, so a node that loses its last host starts again. */
-class HostEnded extends Error {
+/**
+ * A call has failed because its host has ended, which says nothing about the drive or the copy. It
+ * has the code of a system error, so a node that cannot continue without the call starts again.
+ */
+export class HostEnded extends Error {
   readonly code = 'EPIPE';
+  /** Another program has killed the host. A crash could be due to a bad sector. */
+  isKilled = false;
 }
 
+/** `killed` is by another program, such as the kernel when memory is short. */
+export type Ending = 'asked' | 'killed' | 'crashed';
+
 export class HostLink {
-  /** It has ended or been killed. */
-  isOver = false;
+  /** Set once it has ended, or the node has killed it. */
+  ending: Ending | undefined;
+  /** The signal, the status or the last words with which it has ended. */
+  reason = '';
   /** Calls fail no earlier, so their drive stays busy while they may take effect (spec: O-80a). */
   readonly exited: Promise<void>;
   readonly #runtime: Runtime;
@@ -59,15 +69,17 @@ export class HostLink {
       errors: HOST_ERRORS,
       onFailure: (error) => {
         failure = error;
-        this.kill();
+        this.kill('crashed');
       },
     });
     this.#handle = hosts.start({
       onMessage: (text) => this.#channel.receive({ text, attachments: [] }),
       onExit: (reason) => {
-        this.isOver = true;
-        const text = `the process of its databases has ended (${failure ?? reason})`;
-        this.#channel.close(new HostEnded(text));
+        this.ending ??= reason === 'SIGKILL' ? 'killed' : 'crashed';
+        this.reason = `${failure ?? reason}`;
+        const text = `the process of its databases has ended (${this.reason})`;
+        const isKilled = this.ending === 'killed';
+        this.#channel.close(Object.assign(new HostEnded(text), { isKilled }));
         noteExit();
       },
     });
@@ -91,9 +103,9 @@ export class HostLink {
     return new HostedRows(this.#channel, database, this.#runtime);
   }
 
-  kill(): void {
-    if (!this.isOver) this.#handle.kill();
-    this.isOver = true;
+  kill(ending: Ending = 'asked'): void {
+    if (this.ending === undefined) this.#handle.kill();
+    this.ending ??= ending;
   }
 }
 

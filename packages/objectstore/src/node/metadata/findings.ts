@@ -18,6 +18,17 @@ export function reportOf({ copies }: Mirror): MetadataReport {
   return { paths: members.map(({ path }) => path), devices };
 }
 
+/** Only the operator may give up an outdated copy before it has a successor (spec: O-85b). */
+function repairOf(failed: Place | undefined): string {
+  const next =
+    'Repair the drive that has failed or is full, or add a disk. A copy is then made by itself';
+  if (failed?.outdatedCopy === undefined || !isOutOfSpace(failed.problem)) return next;
+  return (
+    `${next}. If you cannot free other space, run \`backup FILE\` with a file on another device, ` +
+    `and then delete the outdated copy in ${failed.outdatedCopy}`
+  );
+}
+
 export function mirrorFindings(
   { copies, places }: Mirror,
   {
@@ -42,10 +53,7 @@ export function mirrorFindings(
     const count = `has ${available} of the ${possible} copies of its metadata`;
     const what = failed ? `${cause(failed)}. The node ${count}` : `${node} ${count}`;
     const next =
-      target && shortfall !== 'full'
-        ? `Wait while ${target.path} gets a copy`
-        : 'Repair the drive that has failed or is full, or add a disk. ' +
-          'A copy is then made by itself';
+      target && shortfall !== 'full' ? `Wait while ${target.path} gets a copy` : repairOf(failed);
     const fields = { node, available, needed: possible, ...(failed && { path: failed.path }) };
     const lacking = finding('MetadataCopiesLacking', fields, what, next);
     findings.push(lacking);
@@ -88,7 +96,8 @@ export function setAsideFinding(node: string, { path, isDiverged }: FormerCopy):
   }
   const what = `${node} keeps metadata that may have changes which its own lacks: ${path}`;
   const next =
-    'It comes from a backup, or had lost its mirror.json. If a bucket or a key is missing, see ' +
-    '"Metadata that was set aside" in the runbook. Otherwise move that folder out of the store';
+    'Its drive was away at a startup, comes from a backup, or had lost its mirror.json. If a ' +
+    'bucket or a key is missing, see "Metadata that was set aside" in the runbook. Otherwise ' +
+    'move that folder out of the store';
   return { ...finding('MetadataSetAside', { node, path }, what, next), blocksRepair: true };
 }

@@ -1,4 +1,5 @@
 import { deepEqual, equal, rejects } from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { storageOf } from '../../db/storage.js';
 import { mirrored } from './new-copy.test-support.js';
@@ -68,4 +69,39 @@ test('the latest snapshot is read from a new copy when the old one is gone', asy
   await copyWith(async () => undefined);
   for (const old of copies.members) if (old !== place) await copies.retire(old);
   deepEqual([copies.members.length, await snapshot.getMany(['key'])], [1, ['value']]);
+});
+
+test('a new copy that lacks a row of its source is refused (O-86d)', async (t) => {
+  const { rows, copies, place, copyWith } = await withDatabase(t);
+  await rows.write(new Map([...batchOf('kept'), ...batchOf('lost')]));
+  const open = place.engine.open.bind(place.engine);
+  t.mock.method(place.engine, 'open', async (...args) => {
+    const target = await open(...args);
+    const write = target.write.bind(target);
+    target.write = (batch) => write(new Map([...batch].slice(0, 1)));
+    return target;
+  });
+  await rejects(
+    copyWith(async () => undefined),
+    /om\/db has other rows than its source/,
+  );
+  equal(copies.members.length, 1);
+});
+
+test('a new copy whose file differs from its source is refused (O-86d)', async (t) => {
+  const { copies, place, copyWith } = await withDatabase(t);
+  await place.lock({ async checkFolder() {} });
+  await place.write({ ...copies.stamp, placeId: 'voter' });
+  copies.witnesses.add(place);
+  const { fs } = place;
+  const sync = fs.syncDirectory;
+  t.mock.method(fs, 'syncDirectory', (path) => {
+    if (path === `${place.path}/om`) writeFileSync(`${place.path}/node.json`, 'spoiled');
+    return sync(path);
+  });
+  await rejects(
+    copyWith(async () => undefined),
+    /node\.json differs from its source/,
+  );
+  equal(copies.members.length, 1);
 });

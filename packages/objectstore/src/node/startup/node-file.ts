@@ -5,7 +5,7 @@ import * as v from 'valibot';
 import { isKnownLevel, RELEASE_LEVEL } from '../../db/levels.js';
 import { RESTORE_ADVICE } from '../../db/records.js';
 import { Mirror, type MirrorOptions } from '../../mirror/mirror.js';
-import type { Identity } from '../../mirror/survey.js';
+import type { Identity } from '../../mirror/startup-decision.js';
 import type { Root } from '../../mirror/trees.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import {

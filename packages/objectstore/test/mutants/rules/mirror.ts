@@ -38,7 +38,7 @@ export const MIRROR_ROWS: readonly Row[] = [
   [
     'mirror: a new copy misses the writes during its making',
     'mirror/mirrored-rows.ts',
-    'this.#teach(batch)',
+    'this.#forward(batch)',
     'undefined',
   ],
   [
@@ -52,6 +52,42 @@ export const MIRROR_ROWS: readonly Row[] = [
     'mirror/reconcile.ts',
     'best.size === 0',
     'true',
+  ],
+  [
+    'mirror: an image of a drive passes for current',
+    'mirror/roster.ts',
+    'progress < reached',
+    'false',
+  ],
+  [
+    'mirror: an image from before a stop passes for current',
+    'mirror/mirror.ts',
+    'this.copies.recordProgress(true)',
+    'Promise.resolve()',
+  ],
+  [
+    'mirror: a late copy is replaced although it has come further',
+    'mirror/new-copy.ts',
+    'mayBeFurther(place, stamp, own)',
+    'false',
+  ],
+  [
+    'mirror: a copy is erased before its successor is made',
+    'mirror/new-copy.ts',
+    'beginToKeep(place, stamp.roster.generation, own.history)',
+    'undefined',
+  ],
+  [
+    'mirror: a killed host costs its copy',
+    'mirror/copy-engine.ts',
+    'isLost(this.#hostsOfRows.get(rows)?.ending)',
+    'false',
+  ],
+  [
+    'mirror: a new database is not compared',
+    'mirror/mirrored-rows.ts',
+    'this.#compare(target, beforePage)',
+    'undefined',
   ],
   [
     'mirror: a corrupt log is copied over an intact one',

@@ -71,7 +71,7 @@ const FAILURES: Readonly<Record<string, Failure>> = {
 };
 
 /** The directory's drive fails only where another has a copy, and holds blocks only if it may. */
-function drivesOf(machine: Machine): Volume[] {
+export function drivesOf(machine: Machine): Volume[] {
   const mounted = [...machine.mounts.values()].filter((one) => machine.volumes.includes(one));
   const disks = mounted.filter((one) => one !== machine.home && machine.blockVolumes.includes(one));
   if (machine.directoryFlag === undefined) return disks;
@@ -79,7 +79,7 @@ function drivesOf(machine: Machine): Volume[] {
   return isSpared && mounted.includes(machine.home) ? [machine.home, ...disks] : disks;
 }
 
-async function breaking(
+export async function breaking(
   context: FaultContext,
   [volumes, way]: readonly [readonly Volume[], string | undefined],
   forMs: number,
@@ -111,7 +111,7 @@ function failDrive(context: FaultContext, way: string): Promise<void> {
 }
 
 /** Whether a new object can be written and read back. */
-async function serves(run: Run): Promise<boolean> {
+export async function serves(run: Run): Promise<boolean> {
   const { result } = await command(run, async (client) => {
     const endpoint = storeEndpoint(client);
     const key = `${FLAT}${ONCE}${run.history.written.size}`;

@@ -5,16 +5,40 @@ import { atStep } from './steps.js';
 
 const BATCH = /^(write|sync) .*\/(db|index)\//;
 
-/** Nothing is destroyed, so nothing is excused but a stop of the node. */
+/** Some hosts of the machine, at a step of a batch. */
+async function chooseVictims(context: FaultContext): Promise<SimHost[]> {
+  const { random, machine } = context;
+  await atStep(context, machine, BATCH, 12);
+  const hosts = [...machine.hosts].filter((one) => one.folder && !one.isAbandoned);
+  return random.shuffle(hosts).slice(0, random.pick([1, 2, Math.max(1, hosts.length - 1), 8]));
+}
+
+/** No drive fails, so every write must have all its copies. Only a stop of the node is excused. */
+function killHosts(context: FaultContext): Promise<void> {
+  const { run, random, machine, tell } = context;
+  return mishandling([machine], async () => {
+    for (let left = random.pick([1, 1, 3]) ?? 1; left > 0; left--) {
+      const victims = await chooseVictims(context);
+      if (victims.length === 0) break;
+      tell(`the hosts of ${victims.map(({ folder }) => folder)} on ${machine.host} die`);
+      for (const host of victims) {
+        machine.locate(host.folder as string)[0].hasFailed = true;
+        host.end();
+      }
+    }
+    await run.sleep(1500);
+    await run.until(() => machine.isReady, 5000);
+  });
+}
+
+/** A host that stands still looks like a drive that hangs, and so may cost its copy. */
 function withVictims(
   what: string,
   harm: (context: FaultContext, victims: SimHost[]) => Promise<unknown>,
 ): Fault['run'] {
   return async (context) => {
-    const { random, machine, tell } = context;
-    await atStep(context, machine, BATCH, 12);
-    const hosts = [...machine.hosts].filter((one) => one.folder && !one.isAbandoned);
-    const victims = random.shuffle(hosts).slice(0, random.pick([1, 1, 2, 8]));
+    const { machine, tell } = context;
+    const victims = await chooseVictims(context);
     if (victims.length === 0) return;
     await mishandling([machine], async () => {
       const volumes = victims.map(({ folder }) => machine.locate(folder as string)[0]);
@@ -44,14 +68,7 @@ async function hold({ run, durationMs }: FaultContext, victims: SimHost[]): Prom
 }
 
 export const HOST_FAULTS: readonly Fault[] = [
-  {
-    name: 'host dies',
-    weight: 2,
-    run: withVictims('die', ({ run }, victims) => {
-      for (const host of victims) host.end();
-      return run.sleep(1500);
-    }),
-  },
+  { name: 'host dies', weight: 3, run: killHosts },
   { name: 'host hangs', weight: 1, run: withVictims('hang', hold) },
   {
     name: 'host outlives its node',

@@ -2,6 +2,7 @@ import { AIMED_FAULTS } from './aimed.js';
 import { CLUSTER_CHANGES } from './cluster-changes.js';
 import { CODING_FAULTS } from './coding.js';
 import { COINCIDENCES } from './coincidences.js';
+import { COPY_FAULTS } from './copy-faults.js';
 import { DATA_MISTAKES } from './data-mistakes.js';
 import { DISASTERS } from './disasters.js';
 import { DISK_FAULTS } from './disk-faults.js';
@@ -38,6 +39,7 @@ export const FAULTS: readonly Fault[] = [
   ...DISASTERS,
   ...CODING_FAULTS,
   ...MIRROR_FAULTS,
+  ...COPY_FAULTS,
 ];
 
 const OF_DISKS = /^(\w+ disk|disk replaced in use|flipped bit in a block)$/;
@@ -51,6 +53,7 @@ export const FAULTS_WITHOUT_DIRECTORY: readonly Fault[] = [
   ...INCIDENTS,
   ...DISASTERS,
   ...MIRROR_FAULTS,
+  ...COPY_FAULTS,
   ...DISK_FAULTS.filter(({ name }) => OF_DISKS.test(name)),
   ...DATA_MISTAKES.filter(({ name }) => name === 'wipe'),
   ...CODING_FAULTS.filter(({ name }) => name.endsWith('a trailer')),

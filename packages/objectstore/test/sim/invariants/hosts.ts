@@ -1,4 +1,7 @@
-/** No node changes a copy in which an abandoned host may yet write (O-132a). */
+/**
+ * No node changes a copy in which an abandoned host may yet write (O-132a), or drops a copy because
+ * its host was killed (O-132c).
+ */
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import type { Machine } from '../world/machine.js';
@@ -18,6 +21,11 @@ export function abandonedHosts(run: Run): Observer {
     }
   };
   return {
+    onLog(machine, _level, message, _error, event) {
+      // A member of a cluster may be creating a database, which no new host can take over.
+      if (event?.code !== 'metadata-copy-dropped' || run.machines.length > 1) return;
+      if (message.includes('(SIGKILL)')) run.fail('metadata copies', `${machine.host}: ${message}`);
+    },
     onOpen: (machine, directory) => check(machine, ...machine.locate(`${directory}/`)),
     onCreate: (machine, path) => check(machine, ...machine.locate(path)),
     onGrowth(machine, volume, path) {

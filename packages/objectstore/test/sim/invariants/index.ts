@@ -5,6 +5,7 @@ import { containerMoves } from './container-moves.js';
 import { countedReplicas } from './counted-replicas.js';
 import { fencedDrafts } from './drafts.js';
 import { acknowledgedBlocks, heartbeats, identities } from './durable-promises.js';
+import { equalCopies } from './equal-copies.js';
 import { awaitedLogs, databases, diskMarks, renames, rowsBeforeFiles } from './file-order.js';
 import { flushes } from './flushes.js';
 import { compactions, folders } from './folders.js';
@@ -29,6 +30,7 @@ import { reportedCorruption, servedBytes } from './reads.js';
 import { reconciledLogs } from './reconciled-logs.js';
 import { referenceCounts } from './reference-counts.js';
 import { bookkeeping, deletions, removals } from './removals.js';
+import { replacedCopies } from './replaced-copies.js';
 import { restoredRows } from './restored-rows.js';
 import { savedRows } from './saved-rows.js';
 import { builds, openShards, spreadShards } from './shards.js';
@@ -69,6 +71,8 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   oneState,
   committedReplies,
   metadataCopies,
+  replacedCopies,
+  equalCopies,
   protectedWrites,
   abandonedHosts,
   reconciledLogs,

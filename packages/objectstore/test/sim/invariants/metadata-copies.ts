@@ -49,7 +49,11 @@ export function metadataCopies(run: Run): Observer {
       const before = durableStampOf(volume, path);
       const after = decodeStamp(given, file.content);
       if (after === undefined) return;
-      const isJoining = isOfCopy(after) && before !== undefined && !isOfCopy(before);
+      // A restore takes an outdated copy as its failure has left it.
+      const isPutBack = (): boolean =>
+        machine.runsCommand &&
+        [...volume.tree.folder(path).entries.keys()].some((name) => name.endsWith('.open'));
+      const isJoining = isOfCopy(after) && before && !isOfCopy(before) && !isPutBack();
       const files = isJoining ? [...volume.tree.files(volume.tree.folder(path), path)] : [];
       // The links of a checkpoint are on their way into a backup, and no start reads them.
       const isOwn = (name: string) =>
@@ -77,6 +81,8 @@ export function metadataCopies(run: Run): Observer {
     },
     onRemoval({ machine, volume, path, replacement }) {
       if (!path.endsWith('/node.json') || replacement !== undefined) return;
+      // `replaced-copies.ts` judges these.
+      if (path.includes('/copy.outdated-')) return;
       const stamp = durableStampOf(volume, path.slice(0, -'/node.json'.length));
       if (stamp === undefined || isOfCopy(stamp)) {
         run.fail(NAME, `${machine.host} removes ${volume.name}${path}, which passes for a copy`);

@@ -47,6 +47,12 @@ function filesIn({ tree }: Volume, path: string): (readonly [string, SimInode])[
   return folder instanceof SimFolder ? [...tree.files(folder, '')] : [];
 }
 
+/** The index of the last entry in the log of a role. */
+export function endOfLog(volume: Volume, folder: string): number {
+  const segments = filesIn(volume, `${folder}/raft`).filter(([name]) => name.includes('/log_'));
+  return Math.max(-1, ...segments.map(([, file]) => endOf(file).last[1]));
+}
+
 /** Whether a file goes because its copy takes the files of the best one. */
 export function isBeingReconciled({ volume, path }: Removal): boolean {
   const [, place] = IN_COPY.exec(path) ?? [];
