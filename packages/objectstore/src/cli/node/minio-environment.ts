@@ -4,6 +4,7 @@ import { badArgument } from 'kontiki/cli';
 import { resolve } from 'kontiki/internal';
 import type { Credentials } from '../../client/access/access-keys.js';
 import type { Declarations } from '../../client/access/declarations.js';
+import { OFF, ON } from '../../client/access/declared-providers.js';
 import { parseDuration } from '../arguments.js';
 import { readTextFile } from '../text-files.js';
 
@@ -28,8 +29,6 @@ const ROOT_VARIABLES = [
   ['MINIO_ROOT_USER', 'MINIO_ACCESS_KEY'],
   ['MINIO_ROOT_PASSWORD', 'MINIO_SECRET_KEY'],
 ] as const;
-const ON = /^(on|true|yes|enabled|t|1)$/i;
-const OFF = /^(off|false|no|disabled|f|0)$/i;
 
 /** The content of the file or Docker secret that a variable names, from the first of `folders`. */
 function contentOf(

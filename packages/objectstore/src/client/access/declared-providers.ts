@@ -31,10 +31,14 @@ export function checkProvider(provider: Provider): void {
 const unquoted = (text: string | undefined): string | undefined =>
   text?.trim().replace(/^(["'])(.*)\1$/, '$2') || undefined;
 
-/** Undefined if it is not set. */
+/** How MinIO spells the values of a switch. */
+export const ON = /^(on|true|yes|enabled|t|1)$/i;
+export const OFF = /^(off|false|no|disabled|f|0)$/i;
+
+/** Undefined if it is not set. A value that is neither on nor off counts as off. */
 export function switchOf(given: string | undefined): boolean | undefined {
   const text = unquoted(given);
-  return text === undefined ? undefined : /^(on|true|yes|enabled|t|1)$/i.test(text);
+  return text === undefined ? undefined : ON.test(text);
 }
 
 /** Undefined if it is turned off. Throws `InvalidArgument`. MinIO's default `target` is `_`. */
@@ -44,7 +48,16 @@ export function providerOfMinio(
   { origin, consoleUrl }: Pick<Provider, 'origin'> & { readonly consoleUrl: string | undefined },
 ): Provider | undefined {
   const text = (key: string) => unquoted(read(key));
-  const isOn = (key: string) => switchOf(read(key));
+  const isOn = (key: string): boolean | undefined => {
+    const value = text(key);
+    if (value === undefined || ON.test(value) || OFF.test(value)) return switchOf(value);
+    const shown = JSON.stringify(value);
+    const what = `${providerVariable(target, key)} must be on or off, and not ${shown}`;
+    throw new StoreError(
+      'InvalidArgument',
+      `the provider ${target === '_' ? 'default' : target}: ${what}`,
+    );
+  };
   const configUrl = text('config_url');
   if (configUrl === undefined || isOn('enable') === false) return undefined;
   const policies = text('role_policy')

@@ -26,6 +26,33 @@ export const withoutSlash = (name: string): string => name.replace(/^\//, '');
 export const hasUnverifiedEmail = (claims: TokenClaims): boolean =>
   /^false$/i.test(`${valuesOfClaim(claims, 'email_verified')}`);
 
+/**
+ * Whether the token says that it leaves the claim out (OpenID Connect Core 5.6.2), as Entra ID does
+ * with more than 200 groups. In its implicit flow, Entra ID sends `hasgroups` instead.
+ */
+export function isLeftOut(claims: TokenClaims, name: string): boolean {
+  const isElsewhere =
+    find(claims['_claim_names'], name) !== undefined ||
+    (name === 'groups' && /^true$/i.test(`${valuesOfClaim(claims, 'hasgroups')}`));
+  return isElsewhere && !hasClaim(claims, name);
+}
+
+/** True also for an empty list, with which a provider says that the user has no such value. */
+export const hasClaim = (claims: TokenClaims, name: string): boolean =>
+  (find(claims, name) ?? undefined) !== undefined;
+
+/** In the claims that policies see, this entry lists those that the token has left out. */
+export const LEFT_OUT = '_claim_names';
+
+/**
+ * A claim that policies see is present, absent or unknown. An unknown claim may have any value, so
+ * it satisfies every `Deny` that reads it, and no `Allow` (spec: O-150d).
+ */
+export function isUnknownClaim(stored: TokenClaims, name: string): boolean {
+  if (name === 'email' && hasUnverifiedEmail(stored)) return true;
+  return valuesOfClaim(stored, LEFT_OUT).includes(name);
+}
+
 /** Empty if the claim is absent, or is an unverified email address. */
 export function valuesOfClaim(claims: TokenClaims, name: string): string[] {
   if (name === 'email' && hasUnverifiedEmail(claims)) return [];
@@ -70,10 +97,13 @@ export function policyClaims(
   { clientId }: Provider,
   claims: TokenClaims,
 ): Record<string, string[]> {
-  const entries = CLAIM_KEYS.map((key) => key.slice('jwt:'.length))
+  const names = CLAIM_KEYS.map((key) => key.slice('jwt:'.length));
+  const leftOut = names.filter((name) => isLeftOut(claims, name));
+  const entries = names
     .map((name) => [name, sortedSet(valuesOfClaim({ ...claims, aud: clientId }, name))] as const)
     .filter(([, values]) => values.length > 0);
   if (claims['email'] && hasUnverifiedEmail(claims)) entries.push(['email_verified', ['false']]);
+  if (leftOut.length > 0) entries.push([LEFT_OUT, leftOut]);
   return Object.fromEntries(entries);
 }
 

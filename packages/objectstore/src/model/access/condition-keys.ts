@@ -5,6 +5,8 @@ export interface RequestValues {
   (key: string): readonly string[] | undefined;
   /** Counts the steps of a comparison, and throws when a decision has taken too many. */
   readonly spend?: (steps: number) => void;
+  /** Whether the key names a claim that the user may or may not have, with any value. */
+  readonly isUnknown?: (key: string) => boolean;
 }
 
 /** Only the users of an OpenID provider, and their service accounts, have values for these. */

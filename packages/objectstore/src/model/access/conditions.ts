@@ -2,7 +2,7 @@
 import { isInRange, parseRange } from '../ip-ranges.js';
 import { CALLER_KEYS, type ConditionKey, parseKey, type RequestValues } from './condition-keys.js';
 import { findImpossible, type Impossible } from './condition-values.js';
-import { isFixed, matches, parsePattern } from './patterns.js';
+import { isFixed, matches, parsePattern, readsUnknown } from './patterns.js';
 import { malformedPolicy, objectIn, shown, textsIn } from './policy-errors.js';
 import { isListKey, policySpellings, USER_ARN } from './spellings.js';
 
@@ -21,6 +21,9 @@ export interface Condition {
   readonly impossible: Impossible | undefined;
   /** A value with a `*` that its operator takes as a plain character. */
   readonly starred: string | undefined;
+  /** Whether its key, or a variable in its values, is a claim that is unknown. */
+  readsUnknown(values: RequestValues): boolean;
+  /** A condition that reads an unknown claim holds in a `Deny`, and never in an `Allow`. */
   holds(values: RequestValues, isDeny?: boolean): boolean;
 }
 
@@ -132,6 +135,12 @@ function parseCondition(
     value,
     fits: (given: string) => test(given, () => undefined),
   }));
+  const patterns = (isOfText ? wanted : [])
+    .map((value) => parsePattern(value, { hasWildcards: false, hasVariables }))
+    .filter((pattern) => !isFixed(pattern));
+  const isUnsure = (values: RequestValues): boolean =>
+    values.isUnknown !== undefined &&
+    (values.isUnknown(keyName) || patterns.some((one) => readsUnknown(one, values)));
   const isLiteral = name.startsWith('StringEquals') && !key.startsWith('s3:if-');
   return {
     text: `${operator} ${keyName} ${shown(written.length === 1 ? written[0] : written)}`,
@@ -142,7 +151,9 @@ function parseCondition(
     users: exact.flatMap((value) => userIn(key, value) ?? []),
     impossible: findImpossible(key, comparisons),
     starred: isLiteral ? written.find((one) => /\*(?!\})/.test(one)) : undefined,
+    readsUnknown: isUnsure,
     holds(values, isDeny = false) {
+      if (isUnsure(values)) return isDeny;
       const given = values(keyName) ?? [];
       const isWanted = (value: string): boolean => {
         // A pattern counts its own steps.

@@ -6,7 +6,7 @@ import { aclOf, findGrant, isPublicGrant, type WithAcl } from './acl.js';
 import { ACTIONS, type Action, type ActionKind } from './actions.js';
 import type { RequestValues } from './condition-keys.js';
 import { hasKey } from './operations.js';
-import { matches } from './patterns.js';
+import { matchesWarily } from './patterns.js';
 import {
   isPublicPolicy,
   type Policy,
@@ -357,8 +357,11 @@ function findObstacle(statement: Statement, request: Question, values: RequestVa
   const resources = namesFor(statement, bucket).map((name) =>
     of === 'object' ? `${name}/${key ?? ''}` : name,
   );
+  const isFitDenying = statement.isDeny !== statement.isNotResource;
   const isNamed = (resource: string): boolean =>
-    resourcesFor(statement, action).some((pattern) => matches(pattern, resource, values));
+    resourcesFor(statement, action).some((pattern) =>
+      matchesWarily(pattern, resource, values, isFitDenying),
+    );
   // As at MinIO, a policy that names `s3:*` and one bucket lets its key list the buckets.
   const isListed =
     (action === 'ListAllMyBuckets' && !statement.isDeny && !statement.isNotResource) ||
@@ -366,6 +369,7 @@ function findObstacle(statement: Statement, request: Question, values: RequestVa
   if (isListed === statement.isNotResource) return 'it is about other resources';
   const failed = statement.conditions.find((one) => !one.holds(values, statement.isDeny));
   if (failed === undefined) return undefined;
+  if (failed.readsUnknown(values)) return `its condition ${failed.text} reads an unknown claim`;
   const why = hasKey(action, failed.key) ? '' : `, since s3:${action} has no such key`;
   return `its condition ${failed.text} does not hold${why}`;
 }

@@ -58,6 +58,26 @@ export function widened(pattern: Pattern): Pattern {
   return pattern.map((token) => (typeof token === 'object' ? ANY_TEXT : token));
 }
 
+/** Whether the pattern has a variable for a claim that is unknown. */
+export function readsUnknown(pattern: Pattern, { isUnknown }: RequestValues): boolean {
+  return !!isUnknown && pattern.some((token) => typeof token === 'object' && isUnknown(token.key));
+}
+
+/**
+ * Like `matches`, but for a pattern that may read an unknown claim. If `isFitDenying`, so that a
+ * fit takes rights away, such a claim counts as whatever would fit. Otherwise it fits nothing.
+ */
+export function matchesWarily(
+  pattern: Pattern,
+  text: string,
+  values: RequestValues,
+  isFitDenying: boolean,
+): boolean {
+  if (!readsUnknown(pattern, values)) return matches(pattern, text, values);
+  const open = pattern.map((token) => (readsUnknown([token], values) ? ANY_TEXT : token));
+  return isFitDenying && matches(open, text, values);
+}
+
 /**
  * What a variable holds is never a wildcard. A pattern with a variable that is unset fits nothing.
  */

@@ -1,6 +1,7 @@
 /** The values that the conditions and variables of policies see. */
 import type { Pairs } from '../namespace.js';
 import type { Action } from './actions.js';
+import { isUnknownClaim } from './claims.js';
 import { type ConditionKey, parseKey, type RequestValues } from './condition-keys.js';
 import { hasKey } from './operations.js';
 import type { Principal } from './principal.js';
@@ -29,6 +30,12 @@ export function valuesOf(facts: Facts): RequestValues {
     known.set(name, found);
     return found;
   };
+  const claims = facts.principal?.claims;
+  if (claims !== undefined) {
+    const isUnknown = (name: string): boolean =>
+      /^jwt:/i.test(name) && isUnknownClaim(claims, name.slice('jwt:'.length).toLowerCase());
+    Object.assign(remembered, { isUnknown });
+  }
   return spend ? Object.assign(remembered, { spend }) : remembered;
 }
 

@@ -37,6 +37,7 @@ import { requirePolicy, whyUnenforceable } from '../state/identities.js';
 import type { Keyring } from '../state/keyring.js';
 import { quoted } from '../state/limits.js';
 import {
+  type Admission,
   admitSignIn,
   allProviders,
   expiredUsers,
@@ -61,6 +62,12 @@ import {
   type Verified,
   verifyToken,
 } from './tokens.js';
+import {
+  checkAccessToken,
+  checkKeepsStored,
+  checkPolicyClaim,
+  stateOfClaim,
+} from './unknown-claims.js';
 
 const DEFAULT_SECONDS = 3600;
 /** How long a list waits for the first reply of a new provider. */
@@ -147,7 +154,7 @@ export class SignInService {
       passed(`The provider is ${linked.row.provider.name}`);
       const claims = await this.#verify(linked, given, passed);
       const signIn = this.#signInOf(linked.row, claims, 0);
-      const { id, policyNames } = this.#deps.work.read((reader) => admitSignIn(reader, signIn));
+      const { id, policyNames } = this.#admit(signIn);
       passed(`The user is ${id}`);
       if (hasUnverifiedEmail(signIn.claims)) passed('Its unverified email address is ignored');
       if (policyNames.length === 0) throw noPolicy(linked.row.provider, claims);
@@ -240,6 +247,7 @@ export class SignInService {
     const { provider } = link;
     const signed = await verifyToken(link, token, this.#deps.work.now());
     passed?.(`Its signature, issuer (${signed.iss}), audience and times are valid`);
+    checkAccessToken(provider, accessToken);
     const required = Object.keys(provider.require ?? {});
     const isLacking = required
       .concat(provider.claim ?? [])
@@ -248,12 +256,12 @@ export class SignInService {
     const claims = { ...(asks && (await userInfoOf(link, accessToken, signed.sub))), ...signed };
     const unmet = unmetRequirement(provider, claims);
     if (unmet !== undefined) {
-      const values = valuesOfClaim(claims, unmet).join(', ');
-      const what = `The claim ${quoted(unmet)} is ${values ? quoted(values) : 'absent'}`;
+      const what = `The claim ${quoted(unmet)} is ${stateOfClaim(claims, unmet)}`;
       const rule = `which the \`require\` of the provider ${provider.name} does not admit`;
       throw refusal('AccessDenied', `${what}, ${rule}. Ask the store's administrator.`);
     }
     for (const name of required) passed?.(`The claim ${name} is as required`);
+    checkPolicyClaim(provider, claims, !asks && !!link.cached?.metadata.userinfo_endpoint);
     return claims;
   }
 
@@ -281,6 +289,12 @@ export class SignInService {
     };
   }
 
+  #admit(signIn: SignIn): Admission {
+    const admission = this.#deps.work.read((reader) => admitSignIn(reader, signIn));
+    checkKeepsStored(signIn.claims, admission.known?.claims);
+    return admission;
+  }
+
   #checkEnforceable({ claims }: SignIn, names: readonly string[] = []): void {
     const why = this.#deps.work.read((rows) =>
       whyUnenforceable(
@@ -296,7 +310,7 @@ export class SignInService {
     const claims = await this.#verify(linked, given);
     const signIn = this.#signInOf(linked.row, claims, seconds);
     // A refusal leaves no log entry either.
-    const { id, known, policyNames } = work.read((reader) => admitSignIn(reader, signIn));
+    const { id, known, policyNames } = this.#admit(signIn);
     const { serial } = known || policyNames.length > 0 ? await om.call('recordSignIn', signIn) : {};
     if (serial === undefined) throw noPolicy(linked.row.provider, claims);
     const row = work.read((rows) => rows.get(ACCESS_KEYS, id));

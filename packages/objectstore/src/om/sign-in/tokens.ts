@@ -1,5 +1,12 @@
 /** Chooses the provider of a token, and has `jose` verify it. No message quotes the token. */
-import { decodeJwt, errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose';
+import {
+  decodeJwt,
+  decodeProtectedHeader,
+  errors,
+  type JWTPayload,
+  type JWTVerifyOptions,
+  jwtVerify,
+} from 'jose';
 import { valuesOfClaim } from '../../model/access/claims.js';
 import {
   MAX_TOKEN_BYTES,
@@ -119,6 +126,10 @@ function refusalFor(error: unknown, { provider: { name }, cached }: ProviderLink
   return invalid(`The token is not valid: ${messageOf(error).slice(0, 200)}. Get a new one.`);
 }
 
+/** The events of RFC 8417 are named by URIs, unlike those of a claim that a provider adds. */
+const isEventSet = (events: unknown): boolean =>
+  typeof events === 'object' && Object.keys(events ?? {}).some((name) => URL.canParse(name));
+
 export async function verifyToken(
   link: ProviderLink,
   token: string,
@@ -132,6 +143,11 @@ export async function verifyToken(
     .catch((error) => Promise.reject(refusalFor(error, link)));
   if (typeof claims.sub !== 'string' || claims.sub === '')
     throw invalid('The claim "sub" of the token is no name. Send an ID token.');
+  // RFC 8725, section 3.12. Logout tokens and other security events are signed with the same keys.
+  const { typ = '' } = decodeProtectedHeader(token);
+  if (/(logout|secevent)\+jwt$/i.test(`${typ}`) || isEventSet(claims['events'])) {
+    throw invalid('The token reports a logout or another event. Send an ID token.');
+  }
   // Such a token would count as newer than all that follow it.
   if ((claims.iat ?? 0) > nowMs / 1000 + TOLERANCE_SECONDS) throw invalid(EARLY);
   if (isFor(link.provider, claims)) return claims as Verified;

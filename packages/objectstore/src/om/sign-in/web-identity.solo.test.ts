@@ -350,3 +350,68 @@ test('a policy that a file neither uses nor stores gets a warning', async () => 
   await admin.declare({ policies: { home: home('jwt:sub') } }, { onWarning });
   assert.match(`${warnings}`, /policy home has no effect.*users: \[\]/);
 });
+
+const ELSEWHERE = { _claim_names: { groups: 'src1' }, _claim_sources: { src1: {} } };
+
+test("an unknown claim satisfies a Deny in a named policy and in a bucket's", async (t) => {
+  const deny = (Condition) => ({
+    Effect: 'Deny',
+    Action: 's3:*',
+    Resource: `${ARN}files/*`,
+    Condition,
+  });
+  const ofContractors = deny({ 'ForAnyValue:StringEquals': { 'jwt:groups': 'contractors' } });
+  await admin.declare({ users: [], policies: { guarded: JSON.parse(keyPolicy(ofContractors)) } });
+  await declare({ name: 'entra', clientId: 'entra', claim: 'roles' });
+  const putAs = async (sub, claims) =>
+    put(await assume({ sub, aud: 'entra', roles: 'readwrite,guarded', ...claims }, 'entra'));
+  assert.equal(await putAs('few', { groups: ['staff'] }), '200');
+  assert.equal(await putAs('many', ELSEWHERE), DENIED);
+  assert.equal(await putAs('implicit', { hasgroups: true }), DENIED);
+
+  const root = new HttpClient(port, store.config.credentials);
+  const ofAgency = { ...deny({ StringLike: { 'jwt:email': '*@agency.example' } }), Principal: '*' };
+  assert.equal(
+    outcome(await root.send('PUT', '/files?policy', { body: keyPolicy(ofAgency) })),
+    '204',
+  );
+  t.after(() => root.send('DELETE', '/files?policy'));
+  assert.equal(await putAs('sure', { email: 'a@example.com' }), '200');
+  assert.equal(await putAs('unsure', { email: 'a@example.com', email_verified: false }), DENIED);
+});
+
+test('a token that cannot tell a claim is refused, and the stored rights stay', async () => {
+  await declare({ name: 'entra', clientId: 'entra', claim: 'roles' });
+  const known = { sub: 'kept', aud: 'entra', roles: 'readwrite' };
+  const session = await assume({ ...known, groups: ['staff'] }, 'entra');
+  for (const [claims, reason] of [
+    [{ ...known, ...ELSEWHERE }, /leaves out the claim "groups"/],
+    [
+      { ...known, roles: undefined, _claim_names: { roles: 'src1' } },
+      /leaves out the claim "roles"/,
+    ],
+    [{ ...known, roles: undefined }, /Send the access token too/],
+  ]) {
+    assert.match((await assume(claims, 'entra')).result, reason);
+    assert.equal(await put(session), '200');
+  }
+  assert.match((await assume({ ...known, roles: [] }, 'entra')).result, /names no policy/);
+  assert.equal(await put(session), ENDED);
+});
+
+test('a provider whose claims are at UserInfo takes no ID token alone', async () => {
+  await declare({ name: 'asking', clientId: 'asking', claim: 'groups', userInfo: true });
+  const { result } = await assume({ sub: 'a', aud: 'asking', groups: 'readwrite' }, 'asking');
+  assert.match(result, /InvalidIdentityToken: .* as WebIdentityAccessToken/);
+});
+
+test('a logout token gets no session, and an unverified address is not called absent', async () => {
+  const require = { email: '*@example.com' };
+  await declare({ name: 'mail', clientId: 'mail', policies: ['readwrite'], require });
+  const claims = { sub: 'a', aud: 'mail', email: 'a@example.com' };
+  const resultOf = async (more) => (await assume({ ...claims, ...more }, 'mail')).result;
+  const events = { 'http://schemas.openid.net/event/backchannel-logout': {} };
+  assert.match(await resultOf({ events }), /reports a logout/);
+  assert.equal(await resultOf({ events: ['meetup'] }), '200');
+  assert.match(await resultOf({ email_verified: false }), /is an address that is not verified/);
+});
