@@ -20,7 +20,7 @@ const HEAD = [
 const RELEASED_LEVELS = { '0.1.0': 1, '0.2.0': 2, '0.3.0': 3, '0.4.0': 4 };
 
 /** What is stored outside the tables. */
-const RECORDS = ['NodeRecord', 'BackupHeader', 'CheckpointFile', 'Stamp'];
+const RECORDS = ['NodeRecord', 'BackupHeader', 'CheckpointFile', 'BackedUpFile', 'Stamp'];
 
 /** The leaves of a type, such as `.lock.mode "COMPLIANCE"`. */
 function* leavesOf(ts, checker, type, path, above = []) {

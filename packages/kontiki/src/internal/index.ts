@@ -45,6 +45,7 @@ export { nonBlockingFileSystem } from '../runtime/vfs/node-file-system.js';
 export { retryOnExhaustion } from '../runtime/vfs/retries.js';
 export { NEVER, Watchdog } from '../runtime/watchdog.js';
 export { inspectStorage } from '../server/offline/inspect-storage.js';
+export { salvageSegment } from '../server/offline/salvage-segment.js';
 export { PREVIEW } from '../statemachine/preview.js';
 export { installCopy, recoverCopy, stageCopy } from '../statemachine/state-directory.js';
 export { crc32c, nativeCrc } from '../storage/crc32c.js';

@@ -17,6 +17,7 @@ type StoreLogEvent =
       readonly code:
         | 'block-restored'
         | 'close-forced'
+        | 'backup-damaged'
         | 'container-corrupt'
         | 'container-moved-to-disk'
         | 'container-repaired'

@@ -14,6 +14,7 @@ import { Scheduler } from '../common/scheduler.js';
 import { Tasks } from '../common/tasks.js';
 import { Database } from '../db/database.js';
 import { levelOf } from '../db/levels.js';
+import { isUnreadable } from '../db/salvage/damaged-files.js';
 import { type EngineChoice, storageOf } from '../db/storage.js';
 import { OpenFiles } from '../drive/open-files.js';
 import type { NodeRef } from '../model/blocks.js';
@@ -181,7 +182,9 @@ export class Datanode implements DatanodeRole {
       return await Datanode.#start(context, settings, false);
     } catch (error) {
       const isOfLog =
-        error instanceof StorageNotFormattedError || error instanceof RaftLogIOException;
+        error instanceof StorageNotFormattedError ||
+        error instanceof RaftLogIOException ||
+        (isUnreadable(error) && messageOf(error).includes('/raft/'));
       if (!isOfLog && !isCorruption(error)) throw error;
       const text = `a Raft log is broken, and is skipped: ${messageOf(error)}`;
       context.logger.log('error', text, logEvent({ code: 'raft-log-skipped' }));
@@ -350,6 +353,7 @@ export class Datanode implements DatanodeRole {
       cleanup: this.#cleanup,
       onNews: () => this.#heartbeats.hurry(),
     });
+    this.backups.scheduleScrubs();
     this.#cleanup.start((container) => this.#inventory.examineOnce(container));
     this.#isOpen = true;
     if (this.#context.registersLater !== true) this.register();

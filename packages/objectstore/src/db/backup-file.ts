@@ -27,6 +27,13 @@ export interface BackupHeader {
   readonly keyGeneration?: number | undefined;
   /** Of the backup of a block index: its node. */
   readonly node?: ClusterDescription['founders'][number];
+  /**
+   * Of a checkpoint: the metadata folder that its files were copied from. Release 0.4.0 does not
+   * write it, and may have linked the files instead.
+   */
+  readonly copiedFrom?: string | undefined;
+  /** Of a checkpoint of the OM: it has at least this entry of the log. 0.4.0 does not write it. */
+  readonly appliedIndex?: number | undefined;
 }
 
 export interface BackupPage {
@@ -36,7 +43,8 @@ export interface BackupPage {
 
 const FORMAT_VERSION = 1;
 const MAGIC = Buffer.from('kontiki-objectstore backup\n');
-const FRAME_HEADER_BYTES = 8;
+export const FIRST_FRAME_AT = MAGIC.length;
+export const FRAME_HEADER_BYTES = 8;
 /** Twice the largest message of the control protocol, which carries the pages. */
 const MAX_FRAME_BYTES = 64 * 1024 * 1024;
 
@@ -47,11 +55,22 @@ const HEADER = v.object({
   databases: v.array(database),
   keyGeneration: v.optional(v.number()),
   node: v.optional(NODE_SCHEMA),
+  copiedFrom: v.optional(v.string()),
+  appliedIndex: v.optional(v.number()),
 });
 const PAGE = v.object({ database, rows: v.array(v.tuple([v.string(), v.string()])) });
 const END = v.object({ isEnd: v.literal(true) });
 
 const checksumOf = (number: number, body: Buffer): number => crc32c(body, crc32c(`${number}`));
+
+const contentOf = (body: Buffer): unknown =>
+  JSON.parse(inflateRawSync(body, { maxOutputLength: MAX_FRAME_BYTES }).toString());
+
+/** The content of a whole frame. Undefined if it fails its checksum. */
+export function decodeFrame(number: number, frame: Buffer): unknown {
+  const body = frame.subarray(FRAME_HEADER_BYTES);
+  return checksumOf(number, body) === frame.readUInt32BE(4) ? contentOf(body) : undefined;
+}
 
 /** Undefined if it is invalid. Throws for another version. */
 export function parseHeader(path: string, content: unknown): BackupHeader | undefined {
@@ -152,7 +171,7 @@ export class BackupReader implements AsyncDisposable {
       throw this.#corrupt('a frame fails its checksum');
     }
     try {
-      return JSON.parse(inflateRawSync(body, { maxOutputLength: MAX_FRAME_BYTES }).toString());
+      return contentOf(body);
     } catch (error) {
       throw this.#corrupt(messageOf(error));
     }
@@ -175,14 +194,16 @@ export class BackupReader implements AsyncDisposable {
 export async function verifyBackup(
   fs: VirtualFileSystem,
   path: string,
-  onPage?: () => void,
+  afterPage?: (bytes: number) => unknown,
 ): Promise<BackupHeader> {
   await using reader = await BackupReader.open(fs, path);
   const header = await reader.header();
   const missing = new Set(header.databases);
+  let position = 0;
   for await (const page of reader.pages()) {
     missing.delete(page.database);
-    onPage?.();
+    await afterPage?.(reader.position - position);
+    position = reader.position;
   }
   if (missing.size === 0) return header;
   throw withNextStep('Corrupt', `the backup ${path} lacks the ${[...missing]}`, 'Use another one');

@@ -1,6 +1,6 @@
 /**
  * A backup as a folder. It has the files of each database in a folder of that name, and two records
- * with a checksum: `header`, and `files` with the name and the size of each other file.
+ * with a checksum: `header`, and `files` with the name, size and checksum of each other file.
  */
 
 import type { VirtualFileSystem } from 'kontiki';
@@ -22,7 +22,12 @@ import { decodeRecord, encodeRecord, isCorrupt } from './records.js';
 /** A file, and the file system that reaches it. */
 export type FileAt = readonly [fs: VirtualFileSystem, path: string];
 
-export type CheckpointFiles = Partial<Record<DatabaseName, readonly CheckpointFile[]>>;
+export interface BackedUpFile extends CheckpointFile {
+  /** The CRC-32C of its content. Release 0.4.0 does not write it. */
+  readonly crc?: number | undefined;
+}
+
+export type CheckpointFiles = Partial<Record<DatabaseName, readonly BackedUpFile[]>>;
 
 const FILES = v.record(
   v.string(),
@@ -31,6 +36,7 @@ const FILES = v.record(
       name: v.pipe(v.string(), v.regex(/^(\w+\/)?\w[\w.-]*$/)),
       sizeBytes: v.number(),
       isTable: v.boolean(),
+      crc: v.optional(v.number()),
     }),
   ),
 );
@@ -111,14 +117,20 @@ export async function readBackupHeader(fs: VirtualFileSystem, path: string): Pro
   return header;
 }
 
+/** What the record `files` of a checkpoint lists. */
+export async function readFileList(fs: VirtualFileSystem, path: string): Promise<CheckpointFiles> {
+  const content = await readRecord(fs, path, 'files');
+  if (!v.is(FILES, content)) throw brokenCheckpoint(path, 'its list of files is invalid');
+  return content;
+}
+
 /** Throws unless each of them is there, with its size. */
 export async function readCheckpointFiles(
   fs: VirtualFileSystem,
   path: string,
   name: DatabaseName,
 ): Promise<readonly CheckpointFile[]> {
-  const content = await readRecord(fs, path, 'files');
-  const files = v.is(FILES, content) ? content[name] : undefined;
+  const files = (await readFileList(fs, path))[name];
   if (files === undefined) throw brokenCheckpoint(path, `it lists no valid files of the ${name}`);
   for (const file of files) {
     const below = `${name}/${file.name}`;

@@ -8,7 +8,7 @@
 import { type Reader, residentTable } from './types.js';
 
 /** The highest level that this release knows: 1 in 0.1.0, 2 in 0.2.0, and so on. */
-export const RELEASE_LEVEL = 4;
+export const RELEASE_LEVEL = 5;
 
 /** The highest level of an applied entry. Absent while that is 1. */
 export const LEVEL = residentTable<number>('_level');

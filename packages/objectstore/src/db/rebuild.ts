@@ -53,8 +53,12 @@ export async function markCorrupt(
   await fs.syncDirectory(directory);
 }
 
+export function isMarked(fs: VirtualFileSystem, directory: string): Promise<boolean> {
+  return fs.exists(`${directory}/${MARK}`);
+}
+
 export async function refuseIfMarked(fs: VirtualFileSystem, directory: string): Promise<void> {
-  if (!(await fs.exists(`${directory}/${MARK}`))) return;
+  if (!(await isMarked(fs, directory))) return;
   const text = Buffer.from(await fs.readFile(`${directory}/${MARK}`)).toString();
   const what = text.trim().slice(0, MAX_MARK_LENGTH) || 'it was marked';
   throw corruption(directory, `${what}, says its file ${MARK}`);
@@ -92,12 +96,17 @@ export async function rebuild(deps: RebuildDependencies, request: RebuildRequest
   );
 }
 
-async function freeName(fs: VirtualFileSystem, directory: string): Promise<string | undefined> {
+/** The name under which a corrupt database is kept. Undefined if too many are kept already. */
+export async function freeName(
+  fs: VirtualFileSystem,
+  directory: string,
+): Promise<string | undefined> {
   const taken = new Set((await fs.list(dirname(directory))).map(({ name }) => name));
-  return Array.from({ length: MAX_KEPT }, (_, index) => `${directory}.corrupt-${index + 1}`).find(
-    (path) => !taken.has(basename(path)),
-  );
+  return namesOfCorrupt(directory).find((path) => !taken.has(basename(path)));
 }
+
+export const namesOfCorrupt = (directory: string): string[] =>
+  Array.from({ length: MAX_KEPT }, (_, index) => `${directory}.corrupt-${index + 1}`);
 
 /**
  * Any member's state is committed, so a copy needs no leader, as long as it reaches this member's

@@ -13,10 +13,12 @@ export function encodeRecord(key: string, row: unknown): string {
   return hex32(crc32c(key + text)) + text;
 }
 
+export const isValidRecord = (key: string, record: string): boolean =>
+  Number.parseInt(record.slice(0, CRC_DIGITS), 16) === crc32c(key + record.slice(CRC_DIGITS));
+
 /** Returns the JSON text. `where` names the database in the error. */
 export function verifyRecord(key: string, record: string, where: string): string {
-  const text = record.slice(CRC_DIGITS);
-  if (Number.parseInt(record.slice(0, CRC_DIGITS), 16) === crc32c(key + text)) return text;
+  if (isValidRecord(key, record)) return record.slice(CRC_DIGITS);
   throw corruption(where, 'a record fails its checksum');
 }
 

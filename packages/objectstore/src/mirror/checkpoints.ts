@@ -1,5 +1,4 @@
 /** Takes checkpoints in all copies of a database, and opens those of a backup (spec: O-136). */
-import { dirname } from 'kontiki/internal';
 import { codeOf } from '../common/files.js';
 import { allFinished } from '../common/tasks.js';
 import type { DatabaseName } from '../db/backup-file.js';
@@ -42,7 +41,7 @@ export async function takeCheckpoints(
     fs: place.fs,
     folder: `${place.path}${database.name}/${CHECKPOINT_FOLDER}`,
     files,
-    sharesWith: place.isDirectory || sound.length < 2 ? undefined : dirname(place.path),
+    copy: { path: place.path, device: place.device },
     verify: (name) =>
       place.engine.scan(() => rows.verify(`${CHECKPOINT_FOLDER}/${name}`)).catch(giveUp),
     async check() {

@@ -10,7 +10,7 @@ import { readStoredLog } from 'kontiki';
 import { inspectStorage, isWithin } from 'kontiki/internal';
 import type { Copies } from './copies.js';
 import type { Place } from './place.js';
-import { DATABASE, finishUpdate, stageUpdate, type Tree, treeOf } from './trees.js';
+import { DATABASE, finishUpdate, stageUpdate, type Tree, treeOf, UNREADABLE } from './trees.js';
 
 /** Whether the `node.json` of a place can be read. */
 export type HasRecord = (place: Place) => Promise<boolean>;
@@ -69,9 +69,21 @@ class Comparison {
       const ranked = await Promise.all(
         members.map(async (place) => ({ place, rank: await this.#rankOf(place, unit) })),
       );
-      best.set(unit, ranked.sort((a, b) => compare(b.rank, a.rank))[0]?.place as Place);
+      const [first] = ranked.sort((a, b) => compare(b.rank, a.rank));
+      if (first !== undefined && this.#isBrokenLog(first.place, unit, first.rank)) {
+        const cause = new Error(`its ${unit.slice(1)} is damaged, as in every copy`);
+        for (const place of members) if (place !== first.place) copies.drop(place, cause);
+        return new Map();
+      }
+      best.set(unit, first?.place as Place);
     }
     return best;
+  }
+
+  /** It must overwrite no other copy, which may have the entries that `restore` needs. */
+  #isBrokenLog(place: Place, unit: string, [, canStart]: Rank): boolean {
+    if (canStart === 1 || !/^\/(om|scm)\/raft\//.test(unit)) return false;
+    return [...this.treeOf(place).keys()].some((name) => name.startsWith(`${unit}/current/log_`));
   }
 
   treeOf(place: Place): Tree {
@@ -90,6 +102,8 @@ class Comparison {
   async #rankOf(place: Place, unit: string): Promise<Rank> {
     const tree = this.treeOf(place);
     if (!tree.has(unit)) return [-1];
+    const isLost = ([name, kind]: [string, string]) => kind === UNREADABLE && isWithin(name, unit);
+    if ([...tree].some(isLost)) return [-0.5];
     if (unit === '/node.json') return [Number(await this.#hasRecord(place))];
     if (!unit.includes('/raft/')) return [0];
     const files = [...tree.keys()].filter((name) => isWithin(name, unit)).length;

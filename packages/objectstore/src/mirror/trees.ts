@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { dirname } from 'kontiki/internal';
 import {
+  codeOf,
   contentOf,
   makeDirectory,
   replaceFile,
@@ -18,6 +19,8 @@ export interface Root {
 
 export const FOLDER = 'folder';
 export const DATABASE = 'database';
+/** In place of the digest of a file with a bad sector. */
+export const UNREADABLE = 'unreadable';
 /** By name, such as `/om/raft`: `FOLDER`, `DATABASE`, or a digest of a file. Parents come first. */
 export type Tree = ReadonlyMap<string, string>;
 
@@ -65,7 +68,13 @@ export async function treeOf(root: Root, listing: Listing = {}): Promise<Tree> {
 
 async function digestOf({ fs, path }: Root, name: string): Promise<string> {
   const hash = createHash('sha1');
-  for await (const part of contentOf(fs, path + name)) hash.update(part);
+  try {
+    for await (const part of contentOf(fs, path + name)) hash.update(part);
+  } catch (error) {
+    // Each copy may have a bad sector in another file, so none is given up as a whole.
+    if (codeOf(error) === 'EIO') return UNREADABLE;
+    throw error;
+  }
   return hash.digest('hex');
 }
 

@@ -192,9 +192,10 @@ export class NodeService {
   }
 
   async #scrub(action: ScrubAction): Promise<ScrubStatus> {
-    const { scrubber } = this.#datanode;
+    const { scrubber, backups } = this.#datanode;
     if (action === 'start') await scrubber.request();
     if (action === 'start') this.#deps.upkeep.requestScrub();
+    if (action === 'start') backups.requestScrub();
     if (action === 'cancel') await scrubber.cancel();
     return scrubber.status;
   }

@@ -23,6 +23,7 @@ import { namesOf } from './health/node-names.js';
 import { NodeCore } from './node-core.js';
 import { machinePlatform, type Platform } from './platform.js';
 import { followingMoves } from './recovery/moves.js';
+import { isForDamage, repairDatabases, type SelfRepairContext } from './recovery/self-repair.js';
 import { Resources } from './resources.js';
 import { checkRoleOptions, datanodeSettingsOf } from './roles.js';
 import type { Founding } from './startup/bootstrap.js';
@@ -109,17 +110,22 @@ export async function startNodeOn(
   checkListeners(options);
   checkOzoneOptions(options);
   transferSettingsOf(options.transfer);
+  /** The failure of an attempt that has met a damaged database. The next one tries a repair. */
+  let damage: unknown;
   for (;;) {
     const life = new NodeLife(new NodeLog(logger, platform.runtime));
     const abort = (): void => life.controller.abort(options.signal?.reason);
     options.signal?.throwIfAborted();
     options.signal?.addEventListener('abort', abort);
     try {
-      return await start(platform, options, life, embedding);
+      return await start(platform, options, life, embedding, damage);
     } catch (error) {
       // The failure to start is the one to report; those of closing are in the log.
       await life.close().catch(() => undefined);
-      if (!((life.failure ?? error) instanceof MustRejoin)) throw withStoreAdvice(error);
+      const failure = life.failure ?? error;
+      const triesRepair = damage === undefined && isForDamage(failure);
+      if (!triesRepair && !(failure instanceof MustRejoin)) throw withStoreAdvice(error);
+      damage = triesRepair ? error : undefined;
     } finally {
       options.signal?.removeEventListener('abort', abort);
     }
@@ -206,6 +212,7 @@ async function start(
   options: NodeOptions,
   life: NodeLife,
   { mayBeCopy = false, formerId, founding, prepareDirectory }: Embedding,
+  damage: unknown,
 ): Promise<StoreNode> {
   const { resources, logger } = life;
   const { signal } = life.controller;
@@ -218,6 +225,7 @@ async function start(
   const metrics = new MetricRegistries();
   const monitoringUrl = await monitor(options, addresses.address, life, core, metrics);
 
+  if (damage !== undefined) await repairOrThrow({ ...deps, platform }, damage);
   const environment = await core.start(prepareDirectory);
   const { client, record, cluster } = environment;
   resources.add('leaderships', { close: () => handOver(core) });
@@ -266,6 +274,13 @@ async function start(
     close: () => life.close(),
     [Symbol.asyncDispose]: () => life.close(),
   };
+}
+
+async function repairOrThrow(
+  context: Omit<SelfRepairContext, 'disks'> & { readonly options: NodeOptions },
+  damage: unknown,
+): Promise<void> {
+  if (!(await repairDatabases({ ...context, disks: context.options.disks ?? [] }))) throw damage;
 }
 
 function readinessOf(life: NodeLife, core: NodeCore): () => Promise<void> {

@@ -55,6 +55,8 @@ export interface LatestBackup {
   readonly createdMs: number;
   /** See `BackupHeader`. */
   readonly keyGeneration?: number | undefined;
+  /** Release 0.4.0 has written it, so it may share its sectors with the live metadata. */
+  readonly mayShareFiles?: boolean | undefined;
 }
 
 /** The checkpoint of a database in one copy of the node's metadata. */
@@ -64,8 +66,8 @@ export interface CheckpointSource {
   readonly fs: StoreFileSystem;
   readonly folder: string;
   readonly files: readonly { name: string; sizeBytes: number; isTable: boolean }[];
-  /** The disk whose backups may share its tables. The only copy shares them with none. */
-  readonly sharesWith: string | undefined;
+  /** The metadata folder that has this copy, and the drive that the folder lies on. */
+  readonly copy: { readonly path: string; readonly device: string };
   /** A table may have become corrupt since it was new. Then this rejects, or `check` does. */
   verify(name: string): Promise<void>;
   /** Rejects if the folder may have changed. */
@@ -77,6 +79,8 @@ export interface OwnDatabase {
   readonly name: 'om' | 'scm' | 'datanode';
   /** Flushes all that was acknowledged. The result is the same for as long as nothing changes. */
   settle(): Promise<object>;
+  /** Of a member: the entry of its log up to which `settle` has last flushed it. */
+  readonly appliedIndex: number | undefined;
   /** None if no copy can keep a checkpoint. */
   checkpoint(): Promise<CheckpointSource[]>;
 }
@@ -102,6 +106,8 @@ export interface BackupStorage {
   forgetMetadataFailure(): void;
   /** The latest backup of the metadata, with the last time at which it was found to be current. */
   latest(): Promise<LatestBackup | undefined>;
+  /** Begins to read all backups. A damaged one makes the next round write a new one. */
+  requestScrub(): void;
   /** The paths of the backups from before a restore. */
   former(): Promise<string[]>;
 }

@@ -25,7 +25,7 @@ import {
 } from './state/rows.js';
 
 export { DEFAULT_SCM_SETTINGS, type ScmSettings } from './settings.js';
-export { prepareRestoredScm } from './state/restored.js';
+export { prepareRestoredScm, provenancesIn } from './state/restored.js';
 export { SCM_DEFINITION } from './state/rows.js';
 
 export type ScmContext = ServiceContext & { readonly settings?: Partial<ScmSettings> | undefined };

@@ -8,6 +8,7 @@ import { HOST_EXCEPTIONS } from './rules/hosts.js';
 import { PIECE_RECOVERY_EXCEPTIONS } from './rules/piece-recovery.js';
 import { READ_EXCEPTIONS } from './rules/reads.js';
 import { REBUILD_EXCEPTIONS } from './rules/rebuild.js';
+import { SALVAGE_EXCEPTIONS } from './rules/salvage.js';
 import { THREAD_EXCEPTIONS } from './rules/threads.js';
 import { TRAILER_EXCEPTIONS } from './rules/trailers.js';
 
@@ -288,6 +289,7 @@ const EXCEPTIONS = [
   ...PIECE_RECOVERY_EXCEPTIONS,
   ...DRAFT_EXCEPTIONS,
   ...HOST_EXCEPTIONS,
+  ...SALVAGE_EXCEPTIONS,
   ...ORPHAN_EXCEPTIONS,
   ...REBUILD_EXCEPTIONS,
   ...THREAD_EXCEPTIONS,

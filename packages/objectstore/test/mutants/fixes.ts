@@ -15,6 +15,7 @@ import { OM_ROWS } from './rules/om.js';
 import { PIECE_RECOVERY_ROWS } from './rules/piece-recovery.js';
 import { READ_ROWS } from './rules/reads.js';
 import { REBUILD_ROWS } from './rules/rebuild.js';
+import { SALVAGE_ROWS } from './rules/salvage.js';
 import { SCM_ROWS } from './rules/scm.js';
 import { THREAD_ROWS } from './rules/threads.js';
 import { TRAILER_ROWS } from './rules/trailers.js';
@@ -31,6 +32,7 @@ const ROWS: readonly Row[] = [
   ...NODE_ROWS,
   ...THREAD_ROWS,
   ...HOST_ROWS,
+  ...SALVAGE_ROWS,
   ...MIRROR_ROWS,
   ...CODING_ROWS,
   ...TRAILER_ROWS,

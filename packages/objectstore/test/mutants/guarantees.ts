@@ -76,9 +76,9 @@ export const GUARANTEE_ROWS: readonly Row[] = [
   [
     'guarantee, restored rows: a restore drops the results of recent requests',
     'node/recovery/staging.ts',
-    'seed(this.#deps.platform, target, pages, log)',
+    'seed(this.#deps.platform, target, pages, { log, missing })',
     `seed(this.#deps.platform, target, async () =>
-      (await pages()).filter(([key]) => !key.startsWith('_outcome/')), log)`,
+      (await pages()).filter(([key]) => !key.startsWith('_outcome/')), { log, missing })`,
   ],
   [
     'guarantee, reported losses: a corrupt block in a pack is refused, and not reported',

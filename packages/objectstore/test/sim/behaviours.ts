@@ -100,6 +100,8 @@ const OTHERS = [
   'unaccounted path removed',
   'kept folder given up',
   'old backup removed',
+  'damaged database rebuilt',
+  'damaged store restored',
   'checkpoint stored',
   'backup of a former cluster removed',
   'restore interrupted',

@@ -2,6 +2,7 @@
 
 import { mix, SeededRandom } from 'kontiki/internal/simulator';
 import type { Redundancy } from '#src/model/redundancy.js';
+import { SECTOR_FAULTS } from './faults/bad-sectors.js';
 import { CODING_FAULTS } from './faults/coding.js';
 import { COPY_FAULTS } from './faults/copy-faults.js';
 import { DRIVE_FAULTS, MIRROR_FAULTS } from './faults/drive-faults.js';
@@ -294,6 +295,14 @@ function withReadErrors(base: Scenario): Scenario {
   return { ...base, faults: [...base.faults, ...ofReads].sort((a, b) => a.atMs - b.atMs) };
 }
 
+/** Sectors go bad in the metadata of a third of the single nodes. */
+function worn(base: Scenario): Scenario {
+  const random = new SeededRandom(mix(base.seed, 0x5ec7));
+  if (base.founders + base.joiners > 1 || base.clients === 0 || !random.chance(33)) return base;
+  const faults = [...base.faults, ...plan(random, SECTOR_FAULTS, 1, base.durationMs)];
+  return { ...base, faults: faults.sort((a, b) => a.atMs - b.atMs) };
+}
+
 /** What the flags of the command ask of every seed. */
 export interface Kind {
   readonly coded?: true;
@@ -309,7 +318,7 @@ export function drawScenario(seed: number, kind: Kind = {}): Scenario {
   const base = isMachine ? drawCoded(seed, MACHINE_SHAPES, 75) : draw(seed);
   const isCrowded = kind.crowded ?? (!coded && !fault && seed % CROWDED_EVERY === 0);
   const busy = isCrowded ? crowded(base) : visited(fault ? withFault(base, fault) : base);
-  return withReadErrors(hosted(seed % 4 >= 2 ? threaded(busy) : busy));
+  return worn(withReadErrors(hosted(seed % 4 >= 2 ? threaded(busy) : busy)));
 }
 
 /** The crowded runs that search for mutants. Most need neither a code nor several nodes. */

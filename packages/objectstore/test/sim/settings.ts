@@ -66,6 +66,12 @@ const MASTER_KEY = Buffer.alloc(32, 'simulated').toString('base64');
 export const isCrowded = ({ clients, visitors }: Scenario): boolean =>
   clients === 0 && visitors !== undefined;
 
+export const BAD_SECTORS = 'bad sectors in the metadata';
+
+/** The databases of such a run have a witness, which the others can do without. */
+export const hasBadSectors = ({ faults }: Scenario): boolean =>
+  faults.some(({ name }) => name === BAD_SECTORS);
+
 export const minPartBytesOf = (scenario: Scenario): number => (isCrowded(scenario) ? 40 : 0);
 
 const THREADS = { threadCheckMs: 200, threadTimeoutMs: 1000 };

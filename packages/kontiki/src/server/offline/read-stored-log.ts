@@ -17,6 +17,13 @@ export interface StoredLog {
   readonly last: TermIndex | undefined;
 }
 
+/** @internal */
+export function storedEntryOf(entry: LogEntry): StoredEntry {
+  const { term, index, kind } = entry;
+  const body = kind === EntryKind.STATE_MACHINE ? stateMachineBodyOf(entry) : undefined;
+  return { term, index, logData: body && new Uint8Array(body.logData) };
+}
+
 /**
  * Reads the log in the directory of a group that no server has open, from the index `from` on
  * (default: all of it), committed or not. It changes nothing. Rejects with StorageCorruptedError,
@@ -31,11 +38,8 @@ export async function readStoredLog(
   const entries: StoredEntry[] = [];
   let last: TermIndex | undefined;
   const onEntry = (entry: LogEntry): void => {
-    const { term, index, kind } = entry;
-    last = { term, index };
-    if (index < from) return;
-    const body = kind === EntryKind.STATE_MACHINE ? stateMachineBodyOf(entry) : undefined;
-    entries.push({ term, index, logData: body && new Uint8Array(body.logData) });
+    last = { term: entry.term, index: entry.index };
+    if (entry.index >= from) entries.push(storedEntryOf(entry));
   };
   const scan = (start: number) => scanSegments(fileSystem, groupDirectory, onEntry, start);
   let { corruption } = await scan(from);

@@ -4,7 +4,11 @@ import { createConsoleLogger } from 'kontiki';
 import { badArgument, CliError, ExitCode, onStopSignal, type TlsFiles, tlsOf } from 'kontiki/cli';
 import { counted, durationText } from '../../model/text.js';
 import type { Platform } from '../../node/platform.js';
-import type { RestorePlan, RestoreRequest } from '../../node/recovery/restore-plan.js';
+import type {
+  CombinedDatabase,
+  RestorePlan,
+  RestoreRequest,
+} from '../../node/recovery/restore-plan.js';
 import { addTlsOptions, repeated } from '../arguments.js';
 import { ProgressLine, printJson, printLine } from '../output.js';
 import { repeatedDisks } from './drive-paths.js';
@@ -125,21 +129,54 @@ const ACTIONS: Readonly<Record<RestorePlan['action'], string>> = {
   'await-cluster': 'has no backup of the OM and the SCM. Restore a node that has one too.',
 };
 
-function printMetadata(metadata: NonNullable<RestorePlan['metadata']>): void {
+const TITLES = { om: 'The OM', scm: 'The SCM', datanode: 'The block index' } as const;
+
+const FLAWS = {
+  missing: 'is lost',
+  outdated: 'goes back to an earlier version',
+  unproved: 'may have changed since the version that is restored',
+} as const;
+
+function printMetadata({ metadata, combined = [] }: RestorePlan): void {
+  if (metadata === undefined) return;
   const { backup, scmBackup, buckets, keys, appliedIndex } = metadata;
-  const textOf = (one: typeof backup): string => (one ? backupText(one) : "this node's members");
-  if (backup?.path === scmBackup?.path) printLine(`Their metadata comes from ${textOf(backup)}.`);
-  else printLine(`The OM comes from ${textOf(backup)}, and the SCM from ${textOf(scmBackup)}.`);
+  const textOf = (name: string, one: typeof backup): string => {
+    if (one !== undefined) return backupText(one);
+    const isCombined = combined.some(({ database }) => database === name);
+    return isCombined ? 'what is left of all copies and backups' : "this node's members";
+  };
+  const [om, scm] = [textOf('om', backup), textOf('scm', scmBackup)];
+  if (backup?.path === scmBackup?.path && (backup !== undefined || om === scm)) {
+    printLine(`Their metadata comes from ${om}.`);
+  } else printLine(`The OM comes from ${om}, and the SCM from ${scm}.`);
   const content = `${counted(buckets, 'bucket')} and ${counted(keys, 'key')}`;
   printLine(`It has ${content}, up to the log entry ${appliedIndex}. Any later changes are lost.`);
 }
 
-function printPlan({ action, address, metadata, index, setAside, warnings }: RestorePlan): void {
+function printCombined(combined: CombinedDatabase): void {
+  const { database, path, missingRows, outdatedRows, unprovedRows, unlistedRanges } = combined;
+  const losses = [
+    missingRows > 0 && `${counted(missingRows, 'row')} missing`,
+    outdatedRows > 0 && `${counted(outdatedRows, 'row')} in an earlier version`,
+    unprovedRows > 0 && `${counted(unprovedRows, 'row')} that may be outdated`,
+    unlistedRanges > 0 && `${counted(unlistedRanges, 'range')} in which more rows may be missing`,
+  ].filter(Boolean);
+  const result = losses.length === 0 ? 'no row missing' : losses.join(', ');
+  printLine(`${TITLES[database]} is rebuilt to the state of ${path}, with ${result}.`);
+  for (const { name, flaw } of combined.keys) {
+    printLine(`  The key ${JSON.stringify(name)} ${FLAWS[flaw]}.`);
+  }
+}
+
+function printPlan(plan: RestorePlan): void {
+  const { action, address, index, combined = [], setAside, warnings } = plan;
   printLine(`${address} ${ACTIONS[action]}`);
-  if (metadata !== undefined) printMetadata(metadata);
+  printMetadata(plan);
+  for (const one of combined) printCombined(one);
   if (index !== undefined) {
     printLine(`The block index comes from ${backupText(index)}.`);
-    printLine('Later blocks stay on the disks, but can be read only if another node has them.');
+    printLine('Later blocks stay on the disks, but can be read only if another node has them, or');
+    printLine('if they are erasure-coded and the SCM knows their containers.');
   }
   for (const path of setAside) printLine(`${path} is renamed, and kept.`);
   for (const text of warnings) printLine(`warning: ${text}`);

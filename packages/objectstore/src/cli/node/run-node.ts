@@ -102,6 +102,7 @@ async function serve(
         else printWelcome(node, options);
       }
       state.formerId = node.id;
+      state.wasReady = true;
       const failure = await node.stopped;
       if (failure !== undefined) throw failure;
       await node.close();

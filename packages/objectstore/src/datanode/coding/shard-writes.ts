@@ -22,7 +22,7 @@ import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
 import type { NewRecord } from '../storage/packs.js';
 import { type Block, createPiece } from '../storage/rows.js';
-import { encodeTrailer, indexed, TRAILER_LEVEL, trailerFor } from '../storage/trailers.js';
+import { encodeTrailer, indexed, TRAILER_LEVEL } from '../storage/trailers.js';
 
 const NO_BYTES = new Uint8Array(0);
 const NO_CHUNK = chunkOf(0, NO_BYTES);
@@ -150,9 +150,10 @@ export class ShardWrites {
     await this.#acknowledge(container, request, endsInTrailer);
   }
 
+  /** Also a piece that waits for its row gets one, from which a restore can rebuild that row. */
   #trailerOf(container: Container, piece: Block): Buffer | undefined {
-    if (this.#recoverable.has(container)) return encodeTrailer(container, piece);
-    return trailerFor(this.#environment.index, container, piece);
+    const hasLevel = levelOf(this.#environment.index) >= TRAILER_LEVEL;
+    return hasLevel ? encodeTrailer(container, piece) : undefined;
   }
 
   async #acknowledge(container: Container, request: DatanodeRequest, hasTrailer: boolean) {

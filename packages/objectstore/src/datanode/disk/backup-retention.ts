@@ -1,4 +1,6 @@
 /** Decides which backups a new one replaces. */
+import { dirname } from 'kontiki/internal';
+import { readBackupHeader } from '../../db/checkpoint.js';
 import { isStoreError, messageOf } from '../../model/errors.js';
 import type { ScmClient } from '../../rpc/api/scm-api.js';
 import type { Environment } from '../environment.js';
@@ -23,6 +25,32 @@ export class BackupRetention {
 
   constructor(dependencies: Dependencies) {
     this.#deps = dependencies;
+  }
+
+  /**
+   * Takes the backups that have come further than the OM out of the rotation, and returns the
+   * others. The metadata was then put back from an older copy, and only those backups have the
+   * later keys (spec: O-30d).
+   */
+  async withoutLater(backups: StoredBackup[], appliedIndex: number): Promise<StoredBackup[]> {
+    const { fs, logger } = this.#deps.environment;
+    const left: StoredBackup[] = [];
+    for (const backup of backups) {
+      const { path } = backup;
+      // The scrub reports a header that cannot be read.
+      const header = await readBackupHeader(fs, path).catch(() => undefined);
+      if ((header?.appliedIndex ?? -1) <= appliedIndex) {
+        left.push(backup);
+        continue;
+      }
+      await fs.rename(path, `${path}.later`);
+      await fs.syncDirectory(dirname(path));
+      const what = `the metadata is older than its backup, which is kept as ${path}.later`;
+      const next =
+        'If keys are missing, name it with `restore --from`. Otherwise you may delete it';
+      logger.log('error', `${what}. ${next}`);
+    }
+    return left;
   }
 
   /** Ask once the backup with this number has its name. `earlier` begins with the newest. */

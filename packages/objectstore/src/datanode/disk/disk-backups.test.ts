@@ -4,7 +4,7 @@ import { readdir } from 'node:fs/promises';
 import { test } from 'node:test';
 import { eventually } from 'kontiki/testing';
 import { inProcessCluster, WAIT_MS } from '../../node/test/cluster.test-support.js';
-import { chooseTargets } from './disk-backups.js';
+import { chooseSource, chooseTargets } from './disk-backups.js';
 
 const UNSCHEDULED = { om: { settings: { backupIntervalMs: 0 } } };
 
@@ -33,6 +33,20 @@ test('backups go to one more drive than the data survives, and share none (O-97)
   ] as const) {
     assert.equal(targetsAmong(letters, parity), expected, `${letters} with parity ${parity}`);
   }
+});
+
+test('a round reads the copy of the round before, unless no other drive gets it (O-136)', () => {
+  const sources = ['b', 'a', 'c'].map((device) => ({ copy: { path: `/${device}`, device } }));
+  for (const [devices, previous, expected] of [
+    ['ab', undefined, '/a'],
+    ['ab', '/b', '/b'],
+    ['ab', '/gone', '/a'],
+    ['a', '/a', '/b'],
+    ['a', '/c', '/c'],
+  ] as const) {
+    assert.equal(chooseSource(sources, [...devices], previous).copy.path, expected);
+  }
+  assert.equal(chooseSource(sources.slice(0, 1), ['b'], undefined).copy.path, '/b');
 });
 
 test('a freeze keeps the backups from before it, and three later ones (O-97a)', async () => {

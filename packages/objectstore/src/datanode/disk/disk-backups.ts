@@ -1,14 +1,10 @@
 import { isWithin, Semaphore } from 'kontiki/internal';
 import { codeOf, contentOf, writeFile } from '../../common/files.js';
+import { logEvent } from '../../common/log-events.js';
 import { loopSize } from '../../common/loop-size.js';
-import { allFinished } from '../../common/tasks.js';
-import {
-  type BackupHeader,
-  type BackupPage,
-  encodeBackup,
-  verifyBackup,
-} from '../../db/backup-file.js';
-import { checkComplete, readBackupHeader } from '../../db/checkpoint.js';
+import { allFinished, Throttle } from '../../common/tasks.js';
+import { type BackupPage, encodeBackup, verifyBackup } from '../../db/backup-file.js';
+import { checkComplete, isCheckpoint, readBackupHeader } from '../../db/checkpoint.js';
 import { levelOf } from '../../db/levels.js';
 import { messageOf, problemOf, StoreError } from '../../model/errors.js';
 import { type Finding, finding } from '../../model/findings.js';
@@ -19,11 +15,13 @@ import type {
   BackupRequest,
   BackupStorage,
   CheckpointSource,
+  LatestBackup,
   OwnDatabase,
 } from '../../rpc/role.js';
 import type { Environment } from '../environment.js';
 import { backupFolderOf, backupNameOf, listBackups, type StoredBackup } from './backup-names.js';
 import { BackupRetention } from './backup-retention.js';
+import { BackupScrub } from './backup-scrub.js';
 import { type Sources, writeCheckpoint } from './checkpoint-writer.js';
 import type { Disk } from './disk.js';
 import { assertMounted } from './disk-identity.js';
@@ -33,6 +31,10 @@ const MIN_COPIES = 2;
 /** An earlier release could not restore a checkpoint. */
 const CHECKPOINT_LEVEL = 4;
 const PAGE_ROWS = loopSize(4096, 7);
+/** For each disk. */
+const SCRUB_BYTES_PER_SECOND = 16 * 1024 * 1024;
+/** No scrub begins sooner after startup, unless the interval is shorter. */
+const FIRST_SCRUB_MS = 300_000;
 
 export interface DiskBackupsDependencies {
   readonly environment: Environment;
@@ -50,7 +52,7 @@ type Target = Pick<Disk, 'freeBytes' | 'isPrompt' | 'report'>;
 export function chooseTargets<One extends Target>(
   disks: readonly One[],
   parity: number,
-  savingOn: (disk: One) => number = () => 0,
+  preferenceFor: (disk: One) => number = () => 0,
 ): One[] {
   const nameOf = domainsAmong(disks.map(({ report }) => report));
   const withSpace = disks.filter(({ freeBytes }) => freeBytes > 0);
@@ -59,12 +61,32 @@ export function chooseTargets<One extends Target>(
   withSpace.sort(
     (a, b) =>
       Number(b.isPrompt) - Number(a.isPrompt) ||
-      savingOn(b) - savingOn(a) ||
+      preferenceFor(b) - preferenceFor(a) ||
       b.freeBytes - a.freeBytes,
   );
   const names = withSpace.map(({ report }) => nameOf(report));
   const apart = withSpace.filter((_, n) => names.indexOf(names[n] as string) === n);
   return apart.slice(0, Math.max(MIN_COPIES, parity + 1));
+}
+
+/**
+ * The copy that a round reads. If possible, one of the `devices` that get the backup is another
+ * drive than its own (spec: O-136). Each copy has other tables, so a round stays with the copy of
+ * the round before, whose folder is `previous`.
+ */
+export function chooseSource<One extends Pick<CheckpointSource, 'copy'>>(
+  sources: readonly One[],
+  devices: readonly (string | undefined)[],
+  previous: string | undefined,
+): One | undefined {
+  const isApart = ({ copy }: One): number => Number(devices.some((one) => one !== copy.device));
+  const isPrevious = ({ copy }: One): number => Number(copy.path === previous);
+  return sources.toSorted(
+    (a, b) =>
+      isApart(b) - isApart(a) ||
+      isPrevious(b) - isPrevious(a) ||
+      (a.copy.path < b.copy.path ? -1 : 1),
+  )[0];
 }
 
 /** The last backup of a kind that this process has stored on all its targets. */
@@ -74,8 +96,6 @@ interface LastBackup {
   readonly state: readonly unknown[];
   /** By the path of each copy of it: the instances from which it has its tables. */
   readonly instances: ReadonlyMap<string, readonly object[]>;
-  /** When the tables that it shares with earlier backups were last compared. */
-  readonly comparedMs: number;
   /** The wall time at which it was last current. */
   currentMs: number;
 }
@@ -96,6 +116,7 @@ export class DiskBackups implements BackupStorage {
   readonly #failures = new Map<BackupKind, string>();
   readonly #last = new Map<BackupKind, LastBackup>();
   readonly #retention: BackupRetention;
+  readonly #scrubs = new Semaphore(1);
 
   constructor(dependencies: DiskBackupsDependencies) {
     this.#deps = dependencies;
@@ -115,14 +136,30 @@ export class DiskBackups implements BackupStorage {
     this.#failures.delete('metadata');
   }
 
-  async latest(): Promise<BackupHeader | undefined> {
+  async latest(): Promise<LatestBackup | undefined> {
     const [latest] = (await this.#list()).filter((one) => this.#isOwn(one, 'metadata'));
     if (latest === undefined) return undefined;
-    const header = await readBackupHeader(this.#deps.environment.fs, latest.path);
+    const { fs } = this.#deps.environment;
+    const { createdMs, keyGeneration, copiedFrom } = await readBackupHeader(fs, latest.path);
     const last = this.#last.get('metadata');
-    return last && latest.path.endsWith(last.name)
-      ? { ...header, createdMs: last.currentMs }
-      : header;
+    return {
+      createdMs: last && latest.path.endsWith(last.name) ? last.currentMs : createdMs,
+      keyGeneration,
+      mayShareFiles: copiedFrom === undefined && (await isCheckpoint(fs, latest.path)),
+    };
+  }
+
+  /** They go by the calendar, or a node that is restarted every few days would never get to one. */
+  scheduleScrubs(): void {
+    const { tasks, runtime, settings } = this.#deps.environment;
+    const intervalMs = settings.scrubIntervalMs;
+    const leftMs = intervalMs - (Math.floor(runtime.clock.wallTimeMs()) % intervalMs);
+    const firstMs = Math.max(leftMs, Math.min(intervalMs, FIRST_SCRUB_MS));
+    tasks.every(intervalMs, 'verify the backups', () => this.#scrub(), firstMs);
+  }
+
+  requestScrub(): void {
+    this.#deps.environment.tasks.add('verify the backups', this.#scrub());
   }
 
   /** The backups from before a restore. They stay until an operator gives them up. */
@@ -147,6 +184,30 @@ export class DiskBackups implements BackupStorage {
 
   #isOwn({ kind, cluster }: StoredBackup, wanted: BackupKind): boolean {
     return kind === wanted && this.#deps.clusterId.startsWith(cluster);
+  }
+
+  #scrub(): Promise<void> {
+    const { working } = this.#deps.disks;
+    return this.#scrubs.run(() => allFinished(working.map((disk) => this.#scrubDisk(disk))));
+  }
+
+  async #scrubDisk(disk: Disk): Promise<void> {
+    const { fs, runtime, scheduler, signal, logger } = this.#deps.environment;
+    const task = scheduler.task('metadata-scrub');
+    const budget = task.budget('routine', new Throttle(runtime, SCRUB_BYTES_PER_SECOND));
+    const scrub = new BackupScrub(fs, (bytes) => budget.take(bytes, signal));
+    const report = async ({ path, kind }: StoredBackup, error: unknown): Promise<void> => {
+      // A round may have replaced it meanwhile.
+      if (signal.aborted || !(await fs.exists(path))) return;
+      this.#last.delete(kind);
+      const next = 'The next round writes a backup that shares no damaged file. Check that disk';
+      const text = `the scrub has found damage in ${path}: ${problemOf(error)}. ${next}`;
+      logger.log('error', text, logEvent({ code: 'backup-damaged' }));
+    };
+    const own = (await listBackups(fs, [disk.path])).filter((one) => this.#isOwn(one, one.kind));
+    await task.each(own, (one) =>
+      scrub.verify(one.path).catch((error) => this.#order.run(() => report(one, error))),
+    );
   }
 
   async *#rows(): AsyncGenerator<BackupPage, void> {
@@ -182,26 +243,23 @@ export class DiskBackups implements BackupStorage {
     bytes: AsyncIterable<Uint8Array>,
   ): Promise<void> {
     const { environment, disks, clusterId, hasMetadata } = this.#deps;
-    const { index, runtime, settings, fs } = environment;
+    const { index, fs } = environment;
     const { header, own = [] } = request;
     const level = levelOf(index);
     await index.flush();
     const all = await this.#list();
-    const earlier = all.filter((one) => this.#isOwn(one, kind));
-    const savingOn = (disk: Disk): number =>
-      hasMetadata?.(disk.path)
-        ? Number.MAX_SAFE_INTEGER
-        : (backupsOn(disk, earlier)[0]?.number ?? 0);
-    const targets = chooseTargets(disks.lasting, this.#deps.parity(), savingOn);
-    if (targets.length === 0) throw new Error('no disk works');
-
-    // What backups share could become corrupt unseen, so it is trusted for no longer than a block.
-    const nowMs = runtime.clock.nowMs();
-    const last = [this.#last.get(kind)].find(
-      (one) => one && nowMs - one.comparedMs < settings.scrubIntervalMs,
-    );
     const state: unknown[] = [JSON.stringify({ ...header, createdMs: 0 })];
     for (const database of own) state.push(await database.settle());
+    const { appliedIndex } = own[0] ?? {};
+    const found = all.filter((one) => this.#isOwn(one, kind));
+    const earlier = await this.#retention.withoutLater(found, appliedIndex ?? Infinity);
+    // A disk with the last backup needs only the changes. The next best has no live metadata.
+    const preferenceFor = (disk: Disk): number =>
+      backupsOn(disk, earlier)[0]?.number ?? (hasMetadata?.(disk.path) ? -1 : 0);
+    const targets = chooseTargets(disks.lasting, this.#deps.parity(), preferenceFor);
+    if (targets.length === 0) throw new Error('no disk works');
+
+    const last = this.#last.get(kind);
     const isCurrent =
       own.length > 0 &&
       state.every((part, n) => part === last?.state[n]) &&
@@ -213,11 +271,11 @@ export class DiskBackups implements BackupStorage {
 
     const number = (all[0]?.number ?? 0) + 1;
     const name = backupNameOf(number, kind, clusterId);
-    const sourcesFor = level >= CHECKPOINT_LEVEL ? await checkpointsOf(own) : undefined;
+    const sources =
+      level >= CHECKPOINT_LEVEL ? await this.#takeCheckpoints(own, targets, earlier) : undefined;
     const instances = new Map<string, object[]>();
     const fill: Fill = (disk, folder) => {
       const [first] = targets as [Disk];
-      const sources = sourcesFor?.(disk);
       if (sources === undefined) {
         return this.#writeRows(
           disk,
@@ -228,17 +286,39 @@ export class DiskBackups implements BackupStorage {
       const previous = backupsOn(disk, earlier)[0]?.path;
       const known = last?.instances.get(previous ?? '') ?? [];
       const beforeWrite = (count: number): void => this.#beforeWrite(disk, count);
-      const target = { fs, diskPath: disk.path, folder, previous, known, beforeWrite };
+      const target = { fs, folder, previous, known, beforeWrite };
+      const taken = [...sources.values()];
       instances.set(
         pathOn(disk, name),
-        [...sources.values()].map(({ instance }) => instance),
+        taken.map(({ instance }) => instance),
       );
-      return writeCheckpoint(target, { ...header, databases: [...sources.keys()] }, sources);
+      const content = { databases: [...sources.keys()], copiedFrom: taken[0]?.copy.path };
+      return writeCheckpoint(target, { ...header, ...content, appliedIndex }, sources);
     };
     this.#last.delete(kind);
     await this.#replace(targets, name, fill, () => this.#retention.outdated(earlier, number));
-    const comparedMs = last?.comparedMs ?? nowMs;
-    this.#last.set(kind, { name, state, instances, comparedMs, currentMs: header.createdMs });
+    this.#last.set(kind, { name, state, instances, currentMs: header.createdMs });
+  }
+
+  /** Undefined unless each database has a checkpoint. All disks get the same files. */
+  async #takeCheckpoints(
+    own: readonly OwnDatabase[],
+    targets: readonly Disk[],
+    [previous]: readonly StoredBackup[],
+  ): Promise<Sources | undefined> {
+    const { fs } = this.#deps.environment;
+    // Without that header, the round may only copy more than it had to.
+    const header = previous && (await readBackupHeader(fs, previous.path).catch(() => undefined));
+    const devices = targets.map(({ report }) => report.device);
+    const sources = new Map<OwnDatabase['name'], CheckpointSource>();
+    for (const database of own) {
+      // Each is later than the one before: see `metadataBackup`.
+      if (sources.size > 0) await database.settle();
+      const source = chooseSource(await database.checkpoint(), devices, header?.copiedFrom);
+      if (source === undefined) return undefined;
+      sources.set(database.name, source);
+    }
+    return sources.size > 0 ? sources : undefined;
   }
 
   async #isComplete(name: string, disks: readonly Disk[]): Promise<boolean> {
@@ -310,20 +390,4 @@ export class DiskBackups implements BackupStorage {
     this.steps++;
     if (bytes > 0) disk.take(bytes);
   }
-}
-
-/** The result gives each disk its nearest sources. Undefined unless each database has one. */
-async function checkpointsOf(
-  own: readonly OwnDatabase[],
-): Promise<((disk: Disk) => Sources) | undefined> {
-  const taken: [OwnDatabase['name'], CheckpointSource[]][] = [];
-  for (const database of own) {
-    // Each is later than the one before: see `metadataBackup`.
-    if (taken.length > 0) await database.settle();
-    taken.push([database.name, await database.checkpoint()]);
-  }
-  if (taken.length === 0 || taken.some(([, sources]) => sources.length === 0)) return undefined;
-  const nearest = (sources: CheckpointSource[], { path }: Disk): CheckpointSource =>
-    sources.find(({ sharesWith }) => sharesWith === path) ?? (sources[0] as CheckpointSource);
-  return (disk) => new Map(taken.map(([name, sources]) => [name, nearest(sources, disk)]));
 }

@@ -2,7 +2,8 @@
  * Brings the backup of a block index in line with the disks as they are now. It changes no file on
  * them. Since the backup, compaction may have moved small blocks to other packs, a container may
  * have moved to another disk, and blocks and containers may have been deleted. Blocks that were
- * written since have no row, and the datanode sets their files aside (spec: O-13).
+ * written since have no row. Unless `lost-rows.ts` finds one, the datanode sets their files aside
+ * (spec: O-13).
  */
 import type { VirtualFileSystem } from 'kontiki';
 import type { Database } from '../../db/database.js';
@@ -32,12 +33,15 @@ import {
   TOMBSTONE,
 } from '../storage/rows.js';
 import { TRAILER_LEVEL } from '../storage/trailers.js';
+import { findLostRows, type LostRows } from './lost-rows.js';
 
 export interface IndexRestore {
   readonly index: Database;
   readonly fs: VirtualFileSystem;
   /** Where disks may be, besides the paths that the index knows. */
   readonly disks: readonly string[];
+  /** Given if no other node can supply the blocks that the index does not know. */
+  readonly lost?: LostRows | undefined;
   onProgress(done: number, total: number): void;
 }
 
@@ -55,6 +59,7 @@ export async function reconcileIndex(restore: IndexRestore): Promise<string[]> {
     for (const id of [...known.keys(), ...disks.keys()]) tx.put(MARKS, id, [UNKNOWN_MARK]);
     for (const [id, path] of disks) tx.put(DISKS, id, path);
   });
+  if (restore.lost !== undefined) await findLostRows(restore, disks, restore.lost);
   const missing = new Set<string>();
   const containers = await index.all(CONTAINERS);
   for (const [done, [key, stored]] of containers.entries()) {

@@ -8,6 +8,7 @@
  * it.
  */
 
+import type { VirtualFileSystem } from 'kontiki';
 import { readBuffer, replaceFile, unlessMissing } from '../../common/files.js';
 import { crc32c } from '../../model/crc.js';
 import type { Environment } from '../environment.js';
@@ -46,7 +47,7 @@ export async function writeManifest(
 
 /** Undefined unless the folder has an intact manifest of the container `id`. */
 export async function readManifest(
-  fs: Environment['fs'],
+  fs: VirtualFileSystem,
   directory: string,
   id: number | undefined,
 ): Promise<Manifest | undefined> {

@@ -3,7 +3,8 @@
  * given. The rows are in memory, and in a file of checksummed batches. The file `head` names that
  * file and its committed size, so a torn batch is ignored and a truncated file is an error. A batch
  * is committed by the fsync of `head`, whose few bytes lie in one sector. A compaction moves all
- * rows to a table.
+ * rows to a table. With `hasWitness`, a table has small blocks, and a second file has the checksum
+ * of each row, as in the production engine. Only `salvage` uses those checksums.
  *
  * The files are verified when the database opens, when they are compacted, and at each full scan.
  */
@@ -12,11 +13,22 @@ import { fail } from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import type { VirtualFileSystem } from 'kontiki';
 import sortedBtree from 'sorted-btree';
+import { namesIn } from '../../common/files.js';
 import { tryLink } from '../../rpc/file-system.js';
 import { corruption } from '../records.js';
+import type { DamagedFiles } from '../salvage/damaged-files.js';
+import {
+  type DatabaseFiles,
+  END,
+  gapLayer,
+  type Layer,
+  layerOf,
+  type StoreFiles,
+} from '../salvage/layers.js';
+import { witnessBatchOf } from './level/witnessed-rows.js';
 import type {
   Batch,
-  DatabaseEngine,
+  InstanceEngine,
   StoredPage,
   StoredRange,
   StoredRow,
@@ -32,12 +44,17 @@ interface Head {
   readonly generation: number;
   readonly sizeBytes: number;
   readonly tableBytes: number;
+  /** The same two sizes of the witness. */
+  readonly witness?: readonly [sizeBytes: number, tableBytes: number];
 }
 
 type Change = [key: string, record?: string | null | undefined];
 
+const WITNESS = '.witness';
 const CHECKSUM_DIGITS = 8;
 const HEAD_CHARACTERS = 64;
+const WITNESSED_HEAD_CHARACTERS = 96;
+const BLOCK_ROWS = 4;
 const PAGE_CHARACTERS = 512 * 1024;
 
 /**
@@ -47,11 +64,13 @@ const PAGE_CHARACTERS = 512 * 1024;
 export function simulatedEngine({
   compactionBytes = 64 * 1024,
   readsPerSeek = Number.POSITIVE_INFINITY,
-} = {}): DatabaseEngine {
+  hasWitness = false,
+} = {}): InstanceEngine {
   return {
+    salvage,
     async create(directory, fileSystem) {
       const rows = new SimulatedRows(directory, fileSystem, compactionBytes, readsPerSeek);
-      await rows.create();
+      await rows.create(hasWitness);
       return rows;
     },
     async open(directory, fileSystem) {
@@ -94,8 +113,9 @@ class SimulatedRows implements StoredRows {
     this.#compactionBytes = compactionBytes;
   }
 
-  async create(): Promise<void> {
-    await this.#store('rows-0', 'wx', Buffer.alloc(0), 0);
+  async create(hasWitness: boolean): Promise<void> {
+    if (hasWitness) this.#head = { ...this.#head, witness: [0, 0] };
+    for (const { name } of filesOf(this.#head)) await this.#store(name, 'wx', Buffer.alloc(0), 0);
     await this.#store('head', 'wx', headLine(this.#head), 0);
     await this.#fs.syncDirectory(this.#directory);
   }
@@ -134,10 +154,16 @@ class SimulatedRows implements StoredRows {
 
   write(batch: Batch): Promise<void> {
     return this.#exclusively(async () => {
-      const { generation, sizeBytes } = this.#head;
+      const { generation, sizeBytes, witness } = this.#head;
       const bytes = line(JSON.stringify([...batch]));
       await this.#store(`rows-${generation}`, 'r+', bytes, sizeBytes);
-      await this.#commit({ ...this.#head, sizeBytes: sizeBytes + bytes.length });
+      let head = { ...this.#head, sizeBytes: sizeBytes + bytes.length };
+      if (witness !== undefined) {
+        const seen = line(JSON.stringify([...witnessBatchOf(batch)]));
+        await this.#store(`rows-${generation}${WITNESS}`, 'r+', seen, witness[0]);
+        head = { ...head, witness: [witness[0] + seen.length, witness[1]] };
+      }
+      await this.#commit(head);
       apply(this.#tree, batch);
       if (this.#head.sizeBytes > this.#head.tableBytes + this.#compactionBytes) {
         await this.#compact();
@@ -196,12 +222,19 @@ class SimulatedRows implements StoredRows {
 
   async #compact(): Promise<void> {
     const { tree, head } = await this.#readFiles();
-    const bytes = line(JSON.stringify(tree.toArray()));
+    const rows = tree.toArray();
+    const bytes = head.witness ? blocksOf(rows) : line(JSON.stringify(rows));
+    const seen = head.witness && blocksOf([...witnessBatchOf(rows)]);
     const [generation, outdated] = [head.generation + 1, filesOf(this.#head)];
     await this.#store(`rows-${generation}.table`, 'w', bytes, 0);
     await this.#store(`rows-${generation}`, 'w', Buffer.alloc(0), 0);
+    if (seen !== undefined) {
+      await this.#store(`rows-${generation}${WITNESS}.table`, 'w', seen, 0);
+      await this.#store(`rows-${generation}${WITNESS}`, 'w', Buffer.alloc(0), 0);
+    }
     await this.#fs.syncDirectory(this.#directory);
-    await this.#commit({ generation, sizeBytes: 0, tableBytes: bytes.length });
+    const witness = seen && { witness: [0, seen.length] as const };
+    await this.#commit({ generation, sizeBytes: 0, tableBytes: bytes.length, ...witness });
     for (const { name } of outdated) await this.#fs.unlink(`${this.#directory}/${name}`);
   }
 
@@ -221,20 +254,22 @@ class SimulatedRows implements StoredRows {
   }
 
   async #readFiles(): Promise<{ head: Head; tree: Tree }> {
-    const [head] = (await this.#readLines('head', headLine(this.#head).length)) as [Head];
+    const [head] = (await this.#readLines('head')) as [Head?];
+    if (head === undefined) throw corruption(this.#directory, 'head is truncated');
     const tree = newTree();
     for (const { name, sizeBytes } of filesOf(head)) {
-      for (const batch of await this.#readLines(name, sizeBytes)) apply(tree, batch as Change[]);
+      const batches = (await this.#readLines(name, sizeBytes)) as Change[][];
+      for (const batch of name.includes(WITNESS) ? [] : batches) apply(tree, batch);
     }
     return { head, tree };
   }
 
-  async #readLines(name: string, sizeBytes: number): Promise<unknown[]> {
+  async #readLines(name: string, sizeBytes?: number): Promise<unknown[]> {
     const path = `${this.#directory}/${name}`;
     if (!(await this.#fs.exists(path))) throw corruption(this.#directory, `${name} is missing`);
     const bytes = Buffer.from(await this.#fs.readFile(path)).subarray(0, sizeBytes);
     const lines = bytes.toString().split('\n');
-    if (bytes.length < sizeBytes || lines.pop() !== '') {
+    if (bytes.length < (sizeBytes ?? 0) || lines.pop() !== '') {
       throw corruption(this.#directory, `${name} is truncated`);
     }
     return lines.map((one) => {
@@ -252,10 +287,78 @@ class SimulatedRows implements StoredRows {
   }
 }
 
-function filesOf({ generation, sizeBytes, tableBytes }: Head) {
-  const log = { name: `rows-${generation}`, sizeBytes, isTable: false };
-  const table = { name: `${log.name}.table`, sizeBytes: tableBytes, isTable: true };
-  return generation === 0 ? [log] : [table, log];
+function filesOf({ generation, sizeBytes, tableBytes, witness }: Head) {
+  const pair = (name: string, logBytes: number, ownTableBytes: number) => {
+    const log = { name, sizeBytes: logBytes, isTable: false };
+    const table = { name: `${name}.table`, sizeBytes: ownTableBytes, isTable: true };
+    return generation === 0 ? [log] : [table, log];
+  };
+  const name = `rows-${generation}`;
+  return [
+    ...pair(name, sizeBytes, tableBytes),
+    ...(witness ? pair(name + WITNESS, ...witness) : []),
+  ];
+}
+
+function blocksOf(rows: readonly Change[]): Buffer {
+  const blocks: Buffer[] = [];
+  for (let at = 0; at < rows.length; at += BLOCK_ROWS) {
+    blocks.push(line(JSON.stringify(rows.slice(at, at + BLOCK_ROWS))));
+  }
+  return Buffer.concat(blocks);
+}
+
+/** The content of each intact line, and undefined in place of any others. */
+export function salvageLines(bytes: Buffer): unknown[] {
+  // A bad sector may have taken the end of the line before.
+  const lines = bytes.toString().split(/\n|\0(?!\0)/);
+  if (lines.at(-1) === '') lines.pop();
+  return lines.map((one) => {
+    const text = one.slice(CHECKSUM_DIGITS);
+    return one.startsWith(checksumOf(text)) ? JSON.parse(text) : undefined;
+  });
+}
+
+async function salvage(directory: string, files: DamagedFiles): Promise<DatabaseFiles> {
+  const linesOf = async (name: string, sizeBytes?: number) => {
+    const path = `${directory}/${name}`;
+    const lines = salvageLines(await files.read(path, 0, sizeBytes ?? (await files.sizeOf(path))));
+    if (lines.includes(undefined)) files.note(path, 'fails its checksum');
+    return lines;
+  };
+  const [head] = (await linesOf('head')) as [Head?];
+  const names = await namesIn(files.fs, directory);
+  const logs = names.flatMap((name) => /^rows-(\d+)$/.exec(name)?.[1] ?? []).map(Number);
+  // A compaction removes the files of the generation before it last.
+  const generation = head?.generation ?? (logs.length > 0 ? Math.min(...logs) : 0);
+  const storeOf = async (
+    name: string,
+    sizes: readonly (number | undefined)[],
+  ): Promise<StoreFiles> => {
+    const batchesOf = async (...file: Parameters<typeof linesOf>) =>
+      (await linesOf(...file)).map((one) => {
+        const changes = (one as Change[] | undefined)?.map(
+          ([key, row]) => [key, row ?? undefined] as const,
+        );
+        return changes && new Map(changes);
+      });
+    const blocks = generation === 0 ? [] : await batchesOf(`${name}.table`, sizes[1]);
+    const tables: Layer[] = generation > 0 && blocks.length === 0 ? [gapLayer(0)] : [];
+    let from = '';
+    for (const [n, block] of blocks.entries()) {
+      const [next = END] = blocks.slice(n).find(Boolean)?.keys() ?? [];
+      const end = block ? `${[...block.keys()].at(-1)}\0` : next;
+      if (from < end)
+        tables.push(block ? { ...layerOf(0, block), from, end } : gapLayer(0, from, end));
+      from = end;
+    }
+    const isMissing = !names.includes(name);
+    return { tables, batches: isMissing ? [undefined] : await batchesOf(name, sizes[0]) };
+  };
+  const name = `rows-${generation}`;
+  const rows = await storeOf(name, [head?.sizeBytes, head?.tableBytes]);
+  if (!names.includes(name + WITNESS)) return { rows };
+  return { rows, witness: await storeOf(name + WITNESS, head?.witness ?? []) };
 }
 
 /** The rows of a closed database, from the text of its files. */
@@ -266,7 +369,7 @@ export function rowsInFiles(textOf: (name: string) => string): StoredRow[] {
       .slice(0, -1)
       .map((one) => JSON.parse(one.slice(CHECKSUM_DIGITS)));
   const tree = newTree();
-  for (const { name } of filesOf(linesOf('head')[0])) {
+  for (const { name } of filesOf({ ...linesOf('head')[0], witness: undefined })) {
     for (const batch of linesOf(name)) apply(tree, batch);
   }
   return tree.toArray();
@@ -284,4 +387,5 @@ function checksumOf(text: string): string {
 }
 
 const line = (text: string): Buffer => Buffer.from(`${checksumOf(text)}${text}\n`);
-const headLine = (head: Head): Buffer => line(JSON.stringify(head).padEnd(HEAD_CHARACTERS));
+const headLine = (head: Head): Buffer =>
+  line(JSON.stringify(head).padEnd(head.witness ? WITNESSED_HEAD_CHARACTERS : HEAD_CHARACTERS));

@@ -1,4 +1,6 @@
 import type { VirtualFileSystem } from 'kontiki';
+import type { DamagedFiles } from '../salvage/damaged-files.js';
+import type { DatabaseFiles } from '../salvage/layers.js';
 
 /** A row as it is stored. Keys are ordered as JavaScript orders strings (see `keys.ts`). */
 export type StoredRow = [key: string, record: string];
@@ -27,7 +29,10 @@ export interface DatabaseEngine<Rows extends StoredRows = StoredRows> {
   activity?(): Promise<string>;
 }
 
-export type InstanceEngine = DatabaseEngine<InstanceRows>;
+export interface InstanceEngine extends DatabaseEngine<InstanceRows> {
+  /** What is left of a closed database or a checkpoint, however damaged. It changes no file. */
+  salvage(directory: string, files: DamagedFiles): Promise<DatabaseFiles>;
+}
 
 /** An open database. */
 export interface StoredRows {

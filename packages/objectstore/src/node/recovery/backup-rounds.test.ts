@@ -63,6 +63,18 @@ test('a round that crawls is reported, and costs an hour at most (O-97b)', async
   assert.deepEqual(store.minutes, [1, 76, 136, 151]);
 });
 
+test('a recent backup is replaced at once if it may share files with the metadata', async (t) => {
+  for (const [mayShareFiles, minutes] of [
+    [false, [15]],
+    [true, [1, 16]],
+  ]) {
+    const { store, pass } = setUp(t);
+    store.latest = { createdMs: 0, keyGeneration: 1, mayShareFiles };
+    await pass(20);
+    assert.deepEqual(store.minutes, minutes);
+  }
+});
+
 test('a new store without a backup is reported after one interval (O-97b)', async (t) => {
   const { store, pass } = setUp(t);
   store.isFailing = true;

@@ -110,11 +110,12 @@ export class BackupRounds {
     await this.#deps.task.run(1, () => this.#round(keyGeneration));
   }
 
-  /** A new leader goes by the backups on its own disks. */
+  /** A new leader goes by the backups on its own disks, and replaces those of 0.4.0 at once. */
   #isTime(own: LatestBackup | undefined): boolean {
     const { runtime, intervalMs } = this.#deps;
     if (this.#last !== undefined) return runtime.clock.nowMs() >= this.#last.nextMs;
-    return own === undefined || Math.abs(runtime.clock.wallTimeMs() - own.createdMs) >= intervalMs;
+    if (own === undefined || own.mayShareFiles) return true;
+    return Math.abs(runtime.clock.wallTimeMs() - own.createdMs) >= intervalMs;
   }
 
   async #round(keyGeneration: number | undefined): Promise<void> {

@@ -1,8 +1,17 @@
 import assert from 'node:assert/strict';
-import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  linkSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { filesOf, flipped, restore } from '../../db/engine/files.test-support.js';
+import { decodeRecord, encodeRecord } from '../../db/records.js';
 import { machinePlatform } from '../platform.js';
 import { inProcessCluster } from '../test/cluster.test-support.js';
 import { restoreNode } from './restore.js';
@@ -43,6 +52,26 @@ test('backups share intact tables with each other, and none with the only copy',
   assert.deepEqual(
     [broken, intact].map((name) => share(second, third, `om/${name}`)),
     [false, true],
+  );
+});
+
+test('a backup shares no table with one of 0.4.0, which has linked the live ones', async () => {
+  await using cluster = await inProcessCluster(1, UNSCHEDULED);
+  const { directory, restart, backUp } = await setUp(cluster);
+  const old = await backUp();
+  const tables = readdirSync(`${old}/om`).filter((name) => name.endsWith('.ldb'));
+  for (const name of tables) {
+    rmSync(`${old}/om/${name}`);
+    linkSync(`${directory}/om/db/${name}`, `${old}/om/${name}`);
+  }
+  const files = decodeRecord('files', readFileSync(`${old}/files`, 'utf8'), old);
+  for (const file of Object.values(files).flat()) file.crc = undefined;
+  writeFileSync(`${old}/files`, encodeRecord('files', files));
+  await restart();
+  const next = await backUp();
+  assert.deepEqual(
+    tables.map((name) => statSync(`${next}/om/${name}`).nlink),
+    [1, 1],
   );
 });
 

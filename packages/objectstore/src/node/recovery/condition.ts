@@ -13,6 +13,7 @@ import { APPLIED } from '../../db/positions.js';
 import { groupIdOf } from '../../db/raft-member.js';
 import { refuseIfMarked } from '../../db/rebuild.js';
 import { isCorrupt } from '../../db/records.js';
+import { isUnreadable } from '../../db/salvage/damaged-files.js';
 import type { Platform } from '../platform.js';
 import type { ServiceName } from '../startup/membership.js';
 import { formatOf, openDatabase } from './seed.js';
@@ -90,7 +91,7 @@ async function ifIntact<Result>(
       await database.close();
     }
   } catch (error) {
-    if (!isCorrupt(error)) throw error;
+    if (!isCorrupt(error) && !isUnreadable(error)) throw error;
     return undefined;
   }
 }
@@ -106,7 +107,7 @@ async function continues({ fileSystem }: Platform, log: string, index: number): 
     const [first] = (await readStoredLog(log, { from: index + 1, fileSystem })).entries;
     return first === undefined || first.index === index + 1;
   } catch (error) {
-    if (!isCorruption(error)) throw error;
+    if (!isCorruption(error) && !isUnreadable(error)) throw error;
     return false;
   }
 }

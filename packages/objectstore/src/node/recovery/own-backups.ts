@@ -55,22 +55,29 @@ function ownDatabase(context: BackupContext, name: OwnDatabase['name']): OwnData
     if (rows !== undefined) return rows;
     throw new StoreError('Unavailable', `its database ${folder.slice(1)} is being replaced`);
   };
+  let appliedIndex: number | undefined;
   return {
     name,
+    get appliedIndex() {
+      return appliedIndex;
+    },
     async settle() {
       // The datanode flushes its index before any backup.
-      if (name !== 'datanode') await catchUp(context, name);
+      if (name !== 'datanode') appliedIndex = await catchUp(context, name);
       return find().revision(INCIDENTAL);
     },
     checkpoint: () => takeCheckpoints(find(), context.signal),
   };
 }
 
-/** Waits until this node's member has flushed all that the leader has applied (spec: O-136a). */
+/**
+ * Waits until this node's member has flushed all that the leader has applied (spec: O-136a).
+ * Resolves to an entry that it has flushed.
+ */
 async function catchUp(
   { client, node, signal }: BackupContext,
   service: 'om' | 'scm',
-): Promise<void> {
+): Promise<number> {
   const { connections, clusterId, runtime } = client;
   const send = (address: string, method: string): Promise<unknown> => {
     const request = { clusterId, service, method, requestId: '-', args: {} };
@@ -87,5 +94,8 @@ async function catchUp(
     }
     await sleep(runtime, backoffMs(attempt), signal);
   }
+  const applied = await appliedOn(node.address);
+  if (applied < needed) throw new StoreError('Unavailable', 'its member has stopped: try again');
   await send(node.address, 'flushDatabase');
+  return applied;
 }

@@ -1,6 +1,7 @@
 /** Finds out what a stopped node is, and which of its backups and indexes a restore can use. */
 import { resolve } from 'kontiki/internal';
 import { randomUuid } from '../../common/ids.js';
+import { INDEX_FORMAT } from '../../datanode/index.js';
 import { formatAddress, parseAddress } from '../../model/address.js';
 import { StoreError } from '../../model/errors.js';
 import { type ClusterDescription, lineageOf, ROLE_NAMES } from '../../rpc/api/node-api.js';
@@ -8,12 +9,15 @@ import type { Platform } from '../platform.js';
 import type { NodeDirectory } from '../startup/node-file.js';
 import type { NodeRecord } from '../startup/node-record.js';
 import { examineIndex } from './condition.js';
+import { Leftovers } from './leftovers.js';
 import type { RestoreRequest } from './restore-plan.js';
+import { salvage } from './salvage.js';
 import {
   checkSameStore,
   findDisks,
   namedBackup,
   newestBackup,
+  newestHeader,
   positionIn,
   type Source,
   type StoreDisks,
@@ -28,6 +32,8 @@ export interface Remains {
   readonly disks: StoreDisks;
   /** The backup of the OM and the SCM that was named, or else the newest. */
   readonly backup: Source | undefined;
+  /** Its damaged copies and backups too. */
+  readonly leftovers: Leftovers;
   /** Where its block index is best taken from. Undefined if it needs none. */
   readonly index: Origin | undefined;
   /** Of the members of the former clusters. */
@@ -38,13 +44,17 @@ export interface Remains {
 interface Search {
   /** As `NodeDirectory.view` returns it. */
   readonly platform: Platform;
+  /** The one that `platform` is a view of. */
+  readonly machine: Platform;
   readonly request: RestoreRequest;
   readonly directory: NodeDirectory;
   warn(text: string): void;
+  /** A backup cannot be used as a whole. */
+  reject(why: string): void;
 }
 
 export async function findRemains(search: Search): Promise<Remains> {
-  const { platform, request, directory, warn } = search;
+  const { platform, request, directory, warn, reject } = search;
   const { fileSystem: fs } = platform;
   const { source, from, disks: named = [], join: seeds = [], onProgress } = request;
   const { record, path } = directory;
@@ -57,13 +67,26 @@ export async function findRemains(search: Search): Promise<Remains> {
   onProgress('Verifying the backups');
   const reading = { mirror: directory.mirror, signal: request.signal };
   const where = { disks: disks.paths };
-  const indexBackup = await newestBackup(reading, { ...where, kind: 'index' }, warn);
+  const indexBackup = await newestBackup(reading, { ...where, kind: 'index' }, reject);
   let backup: Source | undefined;
   if (from !== undefined) backup = await namedBackup(reading, resolve(from));
   else if (source === 'backup') {
-    backup = await newestBackup(reading, { ...where, kind: 'metadata' }, warn);
+    backup = await newestBackup(reading, { ...where, kind: 'metadata' }, reject);
   }
-  const node = identify(search, indexBackup, backup, disks);
+  const node = identify(
+    search,
+    indexBackup ?? (await newestHeader(fs, disks.paths, 'index')),
+    backup ?? (await newestHeader(fs, disks.paths, 'metadata')),
+    disks,
+  );
+  const { mirror } = directory;
+  const { cluster } = node;
+  const leftovers = new Leftovers({
+    platform: search.machine,
+    mirror,
+    cluster,
+    disks: disks.paths,
+  });
   if (backup !== undefined) checkSameStore(backup, node);
   const formers = [node.cluster, ...(backup ? [backup.cluster] : [])];
   const addresses = [
@@ -76,7 +99,8 @@ export async function findRemains(search: Search): Promise<Remains> {
     node,
     disks,
     backup,
-    index: await chooseIndex(search, disks, indexBackup),
+    leftovers,
+    index: await chooseIndex(search, disks, indexBackup, leftovers),
     addresses: [...new Set(addresses)],
     formerIds: [...new Set(formers.flatMap(lineageOf))],
   };
@@ -86,6 +110,7 @@ async function chooseIndex(
   { platform, request, directory }: Search,
   disks: StoreDisks,
   backup: Source | undefined,
+  found: Leftovers,
 ): Promise<Origin | undefined> {
   const { record, path, mirror } = directory;
   const { source, from, signal, onProgress } = request;
@@ -94,9 +119,16 @@ async function chooseIndex(
   if (disks.owner === undefined && !isChecked) return undefined;
   onProgress('Verifying the block index');
   const flush = await examineIndex({ platform, path, signal }, disks.owner?.indexId);
-  if (flush === undefined) return backup ?? 'empty';
-  if (mirror.doubt === undefined || backup === undefined) return 'own';
-  return (await positionIn({ mirror, signal }, backup, 'datanode')) > flush ? backup : 'own';
+  if (flush !== undefined && mirror.doubt === undefined) return 'own';
+  const backedUp =
+    backup === undefined ? -1 : await positionIn({ mirror, signal }, backup, 'datanode');
+  const salvaged = await salvage({
+    ...{ name: 'datanode', format: INDEX_FORMAT, signal, onProgress },
+    leftovers: await found.of('datanode'),
+    indexId: disks.owner?.indexId,
+    beyond: Math.max(flush ?? -1, backedUp),
+  });
+  return salvaged ?? (flush !== undefined && flush >= backedUp ? 'own' : (backup ?? 'empty'));
 }
 
 /** Without a record in its directory or a backup on its disks, it becomes a new node. */
@@ -134,5 +166,5 @@ export function noBackup(what: string, disks: readonly string[]): StoreError {
   const next =
     'Name every --disk of the node, a running node of the store with --join, or a backup that ' +
     'was made elsewhere with --from';
-  return new StoreError('InvalidArgument', `there is no backup ${what}: ${where}. ${next}`);
+  return new StoreError('InvalidArgument', `there is no usable backup ${what}: ${where}. ${next}`);
 }

@@ -34,6 +34,27 @@ export interface PlannedBackup {
   readonly createdMs: number;
 }
 
+/** A damaged database that is rebuilt row by row from all its copies and backups. */
+export interface CombinedDatabase {
+  /** `datanode` is the block index. */
+  readonly database: 'om' | 'scm' | 'datanode';
+  /** The copy or the backup whose state the rebuilt database has. */
+  readonly path: string;
+  /** How many rows existed, and are readable nowhere. */
+  readonly missingRows: number;
+  /** How many rows are readable only in an earlier version, which is used. */
+  readonly outdatedRows: number;
+  /** How many rows may have changed after the version that is used. */
+  readonly unprovedRows: number;
+  /** In how many ranges of keys further rows may be missing, because no list of them is left. */
+  readonly unlistedRanges: number;
+  /** The first 100 objects among those rows, each by its name within its bucket or directory. */
+  readonly keys: readonly {
+    readonly name: string;
+    readonly flaw: 'missing' | 'outdated' | 'unproved';
+  }[];
+}
+
 export interface RestorePlan {
   readonly schema: 'kontiki.objectstore.restore/1';
   /** What the node does at its next start. With `none` its metadata is intact. */
@@ -42,7 +63,7 @@ export interface RestorePlan {
   readonly formerClusterId: string;
   /** Present with the action `new-cluster`. */
   readonly metadata?: {
-    /** Where the OM comes from. Absent if it is this node's own. */
+    /** Where the OM comes from. Absent if it is this node's own, or is `combined`. */
     readonly backup?: PlannedBackup;
     /** The same for the SCM. */
     readonly scmBackup?: PlannedBackup;
@@ -52,6 +73,8 @@ export interface RestorePlan {
   };
   /** Absent if the node's block index does not come from a backup. */
   readonly index?: PlannedBackup;
+  /** Present if a database is combined from several damaged sources. */
+  readonly combined?: readonly CombinedDatabase[];
   /** The folders that get another name, and are kept. */
   readonly setAside: readonly string[];
   readonly warnings: readonly string[];

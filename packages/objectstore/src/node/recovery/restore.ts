@@ -8,12 +8,14 @@
  *
  * All new folders are first built under other names. One write of `node.json` then makes them
  * current, and the former ones are renamed. An interruption before that write changes nothing.
+ * Only a block index that loses no row is replaced by itself, just before that write.
  */
 
 import { join } from 'kontiki/internal';
 import { randomUuid } from '../../common/ids.js';
-import { StoreError } from '../../model/errors.js';
-import { type ClusterDescription, ROLE_NAMES } from '../../rpc/api/node-api.js';
+import { freeName } from '../../db/rebuild.js';
+import { isStoreError, StoreError } from '../../model/errors.js';
+import { type ClusterDescription, lineageOf, ROLE_NAMES } from '../../rpc/api/node-api.js';
 import { Connections } from '../../rpc/control/connections.js';
 import type { Platform } from '../platform.js';
 import type { ServiceName } from '../startup/membership.js';
@@ -22,6 +24,7 @@ import { type NodeRecord, removedFrom, stateOf, UNSTARTED } from '../startup/nod
 import { rejoinedRecord } from '../startup/rejoin.js';
 import { isIntact, judgeDamage } from '../startup/start-plan.js';
 import { examineMember, type MemberCondition } from './condition.js';
+import { type ReadableLog, reachOf } from './readable-log.js';
 import { findRemains, noBackup, type Remains } from './remains.js';
 import type { PlannedBackup, RestorePlan, RestoreRequest } from './restore-plan.js';
 import {
@@ -32,8 +35,12 @@ import {
   type NoticingConnections,
   noticingTls,
 } from './running.js';
+import { salvage } from './salvage.js';
+import { describeSalvaged } from './salvage-report.js';
+import { formatOf } from './seed.js';
+import { losesNothing, replaceDatabase } from './self-repair.js';
 import { positionIn, type Source } from './sources.js';
-import { type Origin, Staging } from './staging.js';
+import { isBackup, isSalvaged, type Origin, Staging } from './staging.js';
 import { openStopped } from './stopped-node.js';
 import { checkFormerIsDown, isSameStore } from './succession.js';
 
@@ -60,7 +67,7 @@ export async function restoreNode(
   const connections = new Connections({ tls: request.tls, runtime: platform.runtime });
   try {
     await directory.discardStaged();
-    return await new Restore(directory.view(platform), request, directory, connections).run();
+    return await new Restore(platform, request, directory, connections).run();
   } finally {
     await connections.close();
     await directory.discardStaged().finally(() => directory.close());
@@ -68,21 +75,29 @@ export async function restoreNode(
 }
 
 class Restore {
+  readonly #machine: Platform;
+  /** On it the copies are one directory. */
   readonly #platform: Platform;
   readonly #request: RestoreRequest;
   readonly #directory: NodeDirectory;
   readonly #caller: Caller & { readonly connections: NoticingConnections };
   readonly #staging: Staging;
   readonly #warnings: string[] = [];
+  /** Why each backup that is newer than the one in use cannot be used as a whole. */
+  readonly #rejections: string[] = [];
+  /** Set if the block index can be repaired where it is, so that the logs of its pipelines stay. */
+  #indexRepair: { readonly folder: string; run(): Promise<void> } | undefined;
   readonly #warn = (text: string): void => void this.#warnings.push(text);
 
   constructor(
-    platform: Platform,
+    machine: Platform,
     request: RestoreRequest,
     directory: NodeDirectory,
     connections: Connections,
   ) {
     const { signal, onProgress } = request;
+    const platform = directory.view(machine);
+    this.#machine = machine;
     this.#platform = platform;
     this.#request = request;
     this.#directory = directory;
@@ -90,10 +105,23 @@ class Restore {
     this.#staging = new Staging({ platform, directory, signal, onProgress, warn: this.#warn });
   }
 
+  /** A refusal has no plan, so its message names the backups that were rejected. */
   async run(): Promise<RestorePlan & { readonly isDone: boolean }> {
+    try {
+      return await this.#run();
+    } catch (error) {
+      if (!isStoreError(error, 'InvalidArgument') || this.#rejections.length === 0) throw error;
+      const rejected = `Rejected backups: ${this.#rejections.join('; ')}`;
+      throw new StoreError(error.reason, `${error.message}. ${rejected}`, { cause: error });
+    }
+  }
+
+  async #run(): Promise<RestorePlan & { readonly isDone: boolean }> {
     const request = this.#request;
     const remains = await findRemains({
       platform: this.#platform,
+      machine: this.#machine,
+      reject: (why) => void this.#rejections.push(why),
       request,
       directory: this.#directory,
       warn: this.#warn,
@@ -106,6 +134,7 @@ class Restore {
     if (change.record === undefined) return { ...plan, isDone: true };
     if (!request.confirm(plan)) return { ...plan, isDone: false };
     await change.prepare?.();
+    await this.#indexRepair?.run();
     await this.#directory.swap(change.record, this.#staging.roles);
     return { ...plan, isDone: true };
   }
@@ -116,7 +145,11 @@ class Restore {
     await checkFormerIsDown(this.#caller, addresses, formerIds);
     if (backup !== undefined) return await this.#found(remains, { om: [backup], scm: [backup] });
     const { om, scm } = await this.#examineMembers(remains);
-    return await this.#found(remains, { om: ['own', om.log], scm: ['own', scm.log] });
+    const own = async (name: ServiceName, { log }: MemberCondition): Promise<Start> => [
+      'own',
+      log === undefined ? undefined : await remains.leftovers.log(name),
+    ];
+    return await this.#found(remains, { om: await own('om', om), scm: await own('scm', scm) });
   }
 
   async #repair(remains: Remains): Promise<Change> {
@@ -169,7 +202,9 @@ class Restore {
     broken: readonly ServiceName[],
     leader: Member | undefined,
   ): Promise<Change> {
-    await this.#stageIndex(remains, leader !== undefined);
+    const hasScm = record.startedRoles.includes('scm') && !broken.includes('scm');
+    const scm = hasScm ? join(this.#directory.path, 'scm') : undefined;
+    await this.#stageIndex(remains, leader !== undefined, scm);
     if (leader === undefined || broken.length === 0) return { action: 'keep-cluster', record };
     const { runtime } = this.#platform;
     const { claim: _settled, ...kept } = record;
@@ -189,31 +224,50 @@ class Restore {
   async #rejoin(remains: Remains, { cluster }: Member): Promise<Change> {
     const { node, disks, index } = remains;
     // The logs of the pipelines belong to the former id.
-    if (index === 'own') await this.#staging.addIndex(index, disks);
+    if (index === 'own' || isSalvaged(index)) await this.#staging.addIndex(index, disks);
     else await this.#stageIndex(remains, true);
     const record = rejoinedRecord(this.#platform.runtime, node, cluster, disks);
     return { action: 'rejoin', record };
   }
 
-  /** Each service begins with the later of its database and the backup, and applies its log. */
-  async #foundFromLatest(remains: Remains, members: Members, isAwaiting: boolean): Promise<Change> {
-    const { node, backup, addresses, disks, index } = remains;
-    const { fileSystem } = this.#platform;
-    const reading = { mirror: this.#directory.mirror, signal: this.#request.signal };
+  /**
+   * A service begins with the later of its database and the backup, and applies its log. If damage
+   * keeps both from getting as far as the node had come, it is combined from all that is left.
+   */
+  async #chooseStart(remains: Remains, name: ServiceName, member: MemberCondition) {
+    const { node, backup, leftovers } = remains;
+    const { mirror } = this.#directory;
+    const { signal, onProgress } = this.#request;
+    const { appliedIndex } = member;
     // Positions in the logs of two clusters say nothing about each other.
     const isOfLog = backup?.cluster.id === node.cluster.id;
-    const choose = async (name: ServiceName): Promise<Start | undefined> => {
-      const { appliedIndex, log } = members[name];
-      if (appliedIndex !== undefined) {
-        const isBehind = isOfLog && (await positionIn(reading, backup, name)) > appliedIndex;
-        return [isBehind ? backup : 'own', log];
-      }
-      const ownLog = log !== undefined && (await fileSystem.exists(log)) ? log : undefined;
-      if (backup !== undefined) return [backup, isOfLog ? ownLog : undefined];
-      return ownLog === undefined ? undefined : ['empty', ownLog];
-    };
-    const om = await choose('om');
-    const scm = await choose('scm');
+    const backedUp = isOfLog ? await positionIn({ mirror, signal }, backup, name) : -1;
+    const found = member.log === undefined ? undefined : await leftovers.log(name);
+    const log = appliedIndex === undefined && found?.entries.size === 0 ? undefined : found;
+    const isOwn = appliedIndex !== undefined && appliedIndex >= backedUp;
+    if (isOwn && mirror.doubt === undefined) return ['own', log] satisfies Start;
+    const isWhole = log?.entries.has(0) === true;
+    const intact: Start | undefined = isOwn
+      ? ['own', log]
+      : backup !== undefined
+        ? [backup, isOfLog ? log : undefined]
+        : isWhole
+          ? ['empty', log]
+          : undefined;
+    const isOfSuccessor = !isOfLog && backup && lineageOf(backup.cluster).includes(node.cluster.id);
+    if (isOfSuccessor) return intact;
+    const salvaged = await salvage({
+      ...{ name, format: formatOf(name, this.#platform), log, signal, onProgress },
+      leftovers: await leftovers.of(name),
+      beyond: reachOf(intact?.[1], Math.max(appliedIndex ?? -1, backedUp)),
+    });
+    return salvaged === undefined ? intact : ([salvaged, log] satisfies Start);
+  }
+
+  async #foundFromLatest(remains: Remains, members: Members, isAwaiting: boolean): Promise<Change> {
+    const { node, addresses, disks, index } = remains;
+    const om = await this.#chooseStart(remains, 'om', members.om);
+    const scm = await this.#chooseStart(remains, 'scm', members.scm);
     if (om !== undefined && scm !== undefined) {
       const others = addresses.filter((address) => address !== node.address);
       if (others.length > 0) this.#warn(survivorWarning(others));
@@ -228,9 +282,9 @@ class Restore {
 
   async #found(remains: Remains, starts: Readonly<Record<ServiceName, Start>>): Promise<Change> {
     const { node, addresses, formerIds } = remains;
-    const { appliedIndex, statistics } = await this.#stageService(remains, 'om', starts.om);
-    await this.#stageService(remains, 'scm', starts.scm);
-    await this.#stageIndex(remains, false);
+    const { appliedIndex, statistics } = await this.#stageService('om', starts.om);
+    await this.#stageService('scm', starts.scm);
+    await this.#stageIndex(remains, false, this.#directory.stagedFolderOf('scm'));
     const { id, address } = node;
     const roles = ROLE_NAMES.filter(
       (role) => node.roles.includes(role) || this.#staging.roles.some((name) => name === role),
@@ -252,8 +306,8 @@ class Restore {
       action: 'new-cluster',
       record: { ...restoredRecord(remains, succession), roles, cluster },
       metadata: {
-        ...(typeof om === 'object' && { backup: describe(om) }),
-        ...(typeof scm === 'object' && { scmBackup: describe(scm) }),
+        ...(isBackup(om) && { backup: describe(om) }),
+        ...(isBackup(scm) && { scmBackup: describe(scm) }),
         appliedIndex,
         buckets,
         keys,
@@ -261,25 +315,39 @@ class Restore {
     };
   }
 
-  async #stageService({ disks }: Remains, name: ServiceName, [origin, log]: Start) {
+  async #stageService(name: ServiceName, [origin, log]: Start) {
     const seeded = await this.#staging.addService(name, origin, log);
     if (seeded.logProblem === undefined) return seeded;
-    if (origin === 'empty') throw noBackup('of the OM and the SCM', disks.paths);
-    const usually = origin === 'own' ? ': usually the changes of the last second' : '';
-    const lost = `What only that log had is lost${usually}`;
-    this.#warn(`the log in ${log} cannot be used (${seeded.logProblem}). ${lost}`);
+    const usually =
+      isBackup(origin) || origin === 'empty' ? '' : ': usually the changes of the last second';
+    const lost = `Any change after the entry ${seeded.appliedIndex} is lost${usually}`;
+    this.#warn(`the log in ${log?.path} cannot be used in full (${seeded.logProblem}). ${lost}`);
     return seeded;
   }
 
-  /** Without a backup of its index, a node is of use only beside others that have the data. */
-  async #stageIndex({ index, disks }: Remains, hasOthers: boolean): Promise<void> {
+  /**
+   * Without a backup of its index, a node is of use only beside others that have the data, or with
+   * shards that the SCM in the folder `scm` knows.
+   */
+  async #stageIndex({ index, disks }: Remains, hasOthers: boolean, scm?: string): Promise<void> {
     if (index === undefined || index === 'own') return;
-    if (index === 'empty' && (!hasOthers || disks.owner === undefined)) throw noIndex(disks.paths);
-    if (index === 'empty') {
-      const kept = 'The files on the disks are kept, and the other nodes supply the blocks';
-      this.#warn(`there is no backup of the block index, so it begins empty. ${kept}`);
+    if (isSalvaged(index) && losesNothing(index)) {
+      const folder = join(this.#directory.path, 'datanode/index');
+      const aside = await freeName(this.#platform.fileSystem, folder);
+      if (aside !== undefined) {
+        const run = () => replaceDatabase(this.#platform, [folder, aside], index);
+        this.#indexRepair = { folder, run };
+        return void this.#staging.combined.push(describeSalvaged('datanode', index));
+      }
     }
-    await this.#staging.addIndex(index, disks);
+    if (index === 'empty') {
+      const hasSource = hasOthers || (scm !== undefined && (await this.#staging.hasShards(scm)));
+      if (!hasSource || disks.owner === undefined) throw noIndex(disks.paths);
+      const source = hasOthers ? 'the other nodes supply the blocks' : 'their trailers fill it';
+      const kept = `The files on the disks are kept, and ${source}`;
+      this.#warn(`there is no usable backup of the block index, so it begins empty. ${kept}`);
+    }
+    await this.#staging.addIndex(index, disks, hasOthers ? undefined : scm);
   }
 
   async #examineMembers({ node: { cluster } }: Remains): Promise<Members> {
@@ -290,14 +358,16 @@ class Restore {
     return { om, scm: await examineMember(examination, 'scm', cluster.id) };
   }
 
-  async #plan({ node, index }: Remains, change: Change): Promise<RestorePlan> {
+  async #plan({ node, index, leftovers }: Remains, change: Change): Promise<RestorePlan> {
     const { action, metadata, record = this.#directory.record } = change;
     const { address = node.address } = record ?? {};
     if (address !== node.address) {
       this.#warn(`the node keeps its address. Start it with --moved ${address}=${node.address}`);
     }
+    const { combined } = this.#staging;
+    const damage = [...leftovers.files.problems].map(([path, problem]) => `${path} ${problem}`);
     const replaced = [...(change.record?.formerRoles ?? []), ...this.#staging.roles];
-    const setAside: string[] = [];
+    const setAside = this.#indexRepair ? [this.#indexRepair.folder] : [];
     for (const path of replaced.map((name) => join(this.#directory.path, name))) {
       if (await this.#platform.fileSystem.exists(path)) setAside.push(path);
     }
@@ -307,15 +377,16 @@ class Restore {
       address,
       formerClusterId: node.cluster.id,
       ...(metadata && { metadata }),
-      ...(typeof index === 'object' && { index: describe(index) }),
+      ...(isBackup(index) && { index: describe(index) }),
+      ...(combined.length > 0 && { combined }),
       setAside,
-      warnings: this.#warnings,
+      warnings: [...this.#rejections, ...damage, ...this.#warnings],
     };
   }
 }
 
 /** What a service begins with, and the log whose later entries it applies. */
-type Start = readonly [origin: Origin, log?: string | undefined];
+type Start = readonly [origin: Origin, log?: ReadableLog | undefined];
 
 function restoredRecord(
   { node, disks }: Remains,
@@ -372,7 +443,9 @@ function survivorWarning(others: readonly string[]): string {
 function noIndex(disks: readonly string[]): StoreError {
   const what = 'the block index of this node is missing or corrupt';
   const why =
-    disks.length === 0 ? 'no --disk was named' : `there is no backup of it on ${disks.join(', ')}`;
+    disks.length === 0
+      ? 'no --disk was named'
+      : `there is no usable backup of it on ${disks.join(', ')}`;
   const next = 'Name every --disk of the node. If the store has other nodes, bring them up first';
   return new StoreError('InvalidArgument', `${what}, and ${why}. ${next}`);
 }

@@ -1,6 +1,5 @@
 /** Prepares the databases from which a restored or recovered cluster starts. */
 
-import { isCorruption, readStoredLog, type StoredEntry } from 'kontiki';
 import { installCopy } from 'kontiki/internal';
 import { loopSize } from '../../common/loop-size.js';
 import { INDEX_FORMAT, INDEX_RESIDENT } from '../../datanode/index.js';
@@ -15,13 +14,14 @@ import { noteLogAwaited } from '../../db/lost-log.js';
 import { APPLIED } from '../../db/positions.js';
 import { refuseIfMarked } from '../../db/rebuild.js';
 import { storageOf } from '../../db/storage.js';
-import { messageOf, StoreError } from '../../model/errors.js';
-import { omDefinition, prepareRestoredOm } from '../../om/index.js';
+import { StoreError } from '../../model/errors.js';
+import { omDefinition, prepareRestoredOm, recountReferences } from '../../om/index.js';
 import type { OmStatistics } from '../../rpc/api/om-api.js';
 import { decodeJson } from '../../rpc/control/control-protocol.js';
 import { prepareRestoredScm, SCM_DEFINITION } from '../../scm/index.js';
 import type { Platform } from '../platform.js';
 import type { ServiceName } from '../startup/membership.js';
+import type { ReadableLog } from './readable-log.js';
 
 export type Pages = () => Promise<CopyPage>;
 
@@ -31,6 +31,8 @@ export interface Seeded {
   readonly statistics?: OmStatistics;
   /** Why its log could not be applied to the end. */
   readonly logProblem: string | undefined;
+  /** The stored keys of the rows that were of no use without those that are missing. */
+  readonly dropped: readonly string[];
 }
 
 const PAGE_ROWS = loopSize(4096, 7);
@@ -79,13 +81,14 @@ export async function createFrom(platform: Platform, directory: string, pages: P
  * a position, so the log begins after it, and a member that joins gets a copy of the database.
  *
  * The later entries of a stopped member's `log` are all applied, because one that the member does
- * not know to be committed may have been acknowledged.
+ * not know to be committed may have been acknowledged. `missing` is given if the pages may lack
+ * rows or have outdated ones, and has the keys of those that are known to be missing.
  */
 export async function seed(
   platform: Platform,
   { name, folder }: { readonly name: ServiceName; readonly folder: string },
   pages: Pages,
-  log?: string,
+  { log, missing }: { log: ReadableLog | undefined; missing: readonly string[] | undefined },
 ): Promise<Seeded> {
   const definition = definitionOf(name, platform);
   await createFrom(platform, `${folder}/db`, pages);
@@ -93,14 +96,14 @@ export async function seed(
   const database = await openDatabase(platform, `${folder}/db`, formatOf(name, platform));
   try {
     if (!isKnownLevel(database.get(LEVEL, '') ?? 1)) throw laterRelease(name);
-    const logProblem =
-      log === undefined ? undefined : await replayLog(platform, definition, database, log);
+    const dropped = missing && name === 'om' ? await recountReferences(database, missing) : [];
+    const logProblem = log && (await replayLog(definition, database, log));
     const appliedIndex = database.get(APPLIED, '')?.index ?? -1;
     database.write((tx) => {
       tx.put(APPLIED, '', { term: 0, index: Math.max(1, appliedIndex) });
       noteLevel(tx, RELEASE_LEVEL);
     });
-    const seeded = { appliedIndex, logProblem };
+    const seeded = { appliedIndex, logProblem, dropped };
     if (name === 'om') return { ...seeded, statistics: database.write(prepareRestoredOm) };
     await prepareRestoredScm(database);
     return seeded;
@@ -130,25 +133,20 @@ export async function pagesIn<Result>(
 
 /** Applies the entries that the database lacks. Returns a reason if it could not apply them all. */
 async function replayLog(
-  { fileSystem }: Platform,
   { name, commands }: ServiceDefinition<object, object>,
   database: Database,
-  directory: string,
+  { entries, lastIndex, problem }: ReadableLog,
 ): Promise<string | undefined> {
   const applied = database.get(APPLIED, '');
-  const from = (applied?.index ?? -1) + 1;
-  if (!(await fileSystem.exists(`${directory}/current`))) return 'it is missing';
-  let entries: readonly StoredEntry[];
-  try {
-    ({ entries } = await readStoredLog(directory, { from, fileSystem }));
-  } catch (error) {
-    if (!isCorruption(error)) throw error;
-    return messageOf(error);
-  }
-  for (const [n, { term, index, logData }] of entries.entries()) {
-    if (index !== from + n) return `it lacks the entry ${from + n}`;
+  let lastTerm = applied?.term ?? 0;
+  for (let index = (applied?.index ?? -1) + 1; index <= lastIndex; index++) {
+    const entry = entries.get(index);
+    // Later entries may name ids that the missing one has given out, so they are not applied.
+    if (entry === undefined) return `it lacks the entry ${index} of ${lastIndex}`;
+    const { term, logData } = entry;
     // A backup may be ahead of a member whose last entries a later leader has replaced.
-    if (term < (applied?.term ?? 0)) return 'it ends with entries that were never committed';
+    if (term < lastTerm) return 'it ends with entries that were never committed';
+    lastTerm = term;
     if (logData === undefined) continue;
     const logged = decodeJson(logData) as LoggedCommand;
     const command = findMethod<AnyCommand>(commands, logged.method);
@@ -156,7 +154,7 @@ async function replayLog(
     await execute(database, command, logged, { term, index });
     await database.capacity();
   }
-  return undefined;
+  return problem;
 }
 
 function laterRelease(name: string): StoreError {

@@ -8,10 +8,12 @@ import {
   readDiskIdentity,
 } from '../../datanode/index.js';
 import type { BackupHeader, DatabaseName } from '../../db/backup-file.js';
+import { readBackupHeader } from '../../db/checkpoint.js';
 import { FLUSHES } from '../../db/flushes.js';
 import { numberOfKey } from '../../db/keys.js';
 import { APPLIED } from '../../db/positions.js';
 import { decodeRecord } from '../../db/records.js';
+import { isUnreadable } from '../../db/salvage/damaged-files.js';
 import { isStoreError, problemOf, StoreError } from '../../model/errors.js';
 import { type BackupKind, type ClusterDescription, lineageOf } from '../../rpc/api/node-api.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
@@ -42,11 +44,25 @@ export async function newestBackup(
     try {
       return { path, ...(await verifiedHeader(reading, path)) };
     } catch (error) {
+      if (isUnreadable(error)) onSkipped(`the backup ${path} cannot be read: ${problemOf(error)}`);
       // The drive that a checkpoint is opened on has failed, and not the backup.
-      if (!isStoreError(error) || error.reason === 'Unavailable') throw error;
-      const isCorrupt = error.reason === 'Corrupt';
-      onSkipped(isCorrupt ? `${problemOf(error)}, so it is not used` : error.message);
+      else if (!isStoreError(error) || error.reason === 'Unavailable') throw error;
+      else onSkipped(error.reason === 'Corrupt' ? problemOf(error) : error.message);
     }
+  }
+  return undefined;
+}
+
+/** The newest header of a kind that can be read, even if the rest of its backup is damaged. */
+export async function newestHeader(
+  fs: StoreFileSystem,
+  disks: readonly string[],
+  kind: BackupKind,
+): Promise<Source | undefined> {
+  for (const { path } of (await listBackups(fs, disks)).filter((one) => one.kind === kind)) {
+    // `newestBackup` has reported it.
+    const header = await readBackupHeader(fs, path).catch(() => undefined);
+    if (header !== undefined) return { path, ...header };
   }
   return undefined;
 }

@@ -3,15 +3,34 @@ import { join } from 'kontiki/internal';
 import { INDEX_FORMAT, INDEX_ID, reconcileIndex } from '../../datanode/index.js';
 import type { DatabaseName } from '../../db/backup-file.js';
 import { createDirectory } from '../../rpc/file-system.js';
+import { provenancesIn } from '../../scm/index.js';
 import type { Platform } from '../platform.js';
 import type { ServiceName } from '../startup/membership.js';
 import type { NodeDirectory } from '../startup/node-file.js';
 import { withPages } from './backup-reading.js';
-import { createFrom, openDatabase, type Pages, pagesIn, type Seeded, seed } from './seed.js';
+import type { ReadableLog } from './readable-log.js';
+import type { CombinedDatabase } from './restore-plan.js';
+import { isExact, type Salvaged } from './salvage.js';
+import { describeSalvaged } from './salvage-report.js';
+import {
+  createFrom,
+  formatOf,
+  openDatabase,
+  type Pages,
+  pagesIn,
+  type Seeded,
+  seed,
+} from './seed.js';
 import type { Source, StoreDisks } from './sources.js';
 
-/** Where the rows of a new database come from: a backup, the present database, or nowhere. */
-export type Origin = Source | 'own' | 'empty';
+/** The source of a new database: a backup, several damaged sources, the present one, or none. */
+export type Origin = Source | Salvaged | 'own' | 'empty';
+
+export const isBackup = (origin: Origin | undefined): origin is Source =>
+  typeof origin === 'object' && 'createdMs' in origin;
+
+export const isSalvaged = (origin: Origin | undefined): origin is Salvaged =>
+  typeof origin === 'object' && !isBackup(origin);
 
 export interface StagingDependencies {
   /** As `NodeDirectory.view` returns it. */
@@ -25,6 +44,8 @@ export interface StagingDependencies {
 export class Staging {
   /** The roles whose folders are staged. */
   readonly roles: DatabaseName[] = [];
+  /** Those of their databases that were combined from several sources. */
+  readonly combined: CombinedDatabase[] = [];
   readonly #deps: StagingDependencies;
 
   constructor(dependencies: StagingDependencies) {
@@ -32,23 +53,37 @@ export class Staging {
   }
 
   /** Builds the OM or the SCM of a new cluster. `log` may have the entries after its origin. */
-  async addService(name: ServiceName, origin: Origin, log?: string): Promise<Seeded> {
+  async addService(name: ServiceName, origin: Origin, log?: ReadableLog): Promise<Seeded> {
     const target = { name, folder: await this.#createFolder(name) };
     this.#deps.onProgress(`Copying the ${name.toUpperCase()}`);
-    return await this.#read(origin, name, (pages) => seed(this.#deps.platform, target, pages, log));
+    const flaws = isSalvaged(origin) && !isExact(origin) ? [...origin.flaws] : undefined;
+    const missing = flaws?.flatMap(([key, flaw]) => (flaw === 'missing' ? key : []));
+    const seeded = await this.#read(origin, name, (pages) =>
+      seed(this.#deps.platform, target, pages, { log, missing }),
+    );
+    if (isSalvaged(origin)) this.combined.push(describeSalvaged(name, origin, seeded.dropped));
+    return seeded;
   }
 
-  /** Builds a block index that is in no pipeline, and agrees with the files on the disks. */
-  async addIndex(origin: Origin, disks: StoreDisks): Promise<void> {
+  /**
+   * Builds a block index that is in no pipeline, and agrees with the files on the disks. With the
+   * folder of an `scm`, it also gets the blocks that its origin lacks, as far as the disks describe
+   * them.
+   */
+  async addIndex(origin: Origin, disks: StoreDisks, scm?: string): Promise<void> {
     const { platform, signal, onProgress, warn } = this.#deps;
+    const lost = scm === undefined ? undefined : await this.#lostRowsOf(origin, scm);
+    if (isSalvaged(origin)) this.combined.push(describeSalvaged('datanode', origin));
     const path = `${await this.#createFolder('datanode')}/index`;
     await this.#read(origin, 'datanode', (pages) => createFrom(platform, path, pages));
     const index = await openDatabase(platform, path, INDEX_FORMAT);
-    if (origin === 'empty') index.write((tx) => tx.put(INDEX_ID, '', disks.owner?.indexId));
+    const id = index.get(INDEX_ID, '') ?? disks.owner?.indexId;
+    if (id !== index.get(INDEX_ID, '')) index.write((tx) => tx.put(INDEX_ID, '', id));
     const missing = await reconcileIndex({
       index,
       fs: platform.fileSystem,
       disks: disks.paths,
+      lost,
       onProgress(done, total) {
         signal.throwIfAborted();
         onProgress(`Compared ${done} of ${total} containers with the disks`);
@@ -58,6 +93,25 @@ export class Staging {
       const next = 'If it still exists, mount it and name it with --disk';
       warn(`the disk that was at ${disk} had containers, and is missing. ${next}`);
     }
+  }
+
+  /** Whether the SCM in this folder knows a container that is erasure-coded. */
+  async hasShards(scm: string): Promise<boolean> {
+    return [...(await this.#provenancesIn(scm)).values()].some(({ shard }) => shard !== undefined);
+  }
+
+  async #provenancesIn(scm: string): ReturnType<typeof provenancesIn> {
+    const { platform } = this.#deps;
+    const database = await openDatabase(platform, `${scm}/db`, formatOf('scm', platform));
+    return await provenancesIn(database).finally(() => database.close());
+  }
+
+  async #lostRowsOf(origin: Origin, scm: string) {
+    const known = await this.#provenancesIn(scm);
+    const keys = isSalvaged(origin) ? [...origin.flaws.keys()] : [];
+    const gaps = isSalvaged(origin) ? origin.gaps : [];
+    const ranges = [...keys.map((key) => [key, `${key}\0`] as const), ...gaps];
+    return { provenanceOf: (id: number) => known.get(id), ranges };
   }
 
   async #createFolder(name: DatabaseName): Promise<string> {
@@ -77,13 +131,14 @@ export class Staging {
     if (origin === 'own') return await pagesIn(platform, join(directory.path, name), name, use);
     const { path } = origin;
     let count = 0;
-    return await withPages({ mirror: directory.mirror, signal }, path, name, (pages) =>
+    const useCounted = (pages: Pages): Promise<Result> =>
       use(async () => {
         onProgress(`Reading the ${name} from ${path}: ${count} rows`);
         const page = await pages();
         count += page.length;
         return page;
-      }),
-    );
+      });
+    if (isSalvaged(origin)) return await useCounted(origin.read());
+    return await withPages({ mirror: directory.mirror, signal }, path, name, useCounted);
   }
 }

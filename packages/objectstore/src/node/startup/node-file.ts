@@ -4,6 +4,7 @@ import { crc32c, join } from 'kontiki/internal';
 import * as v from 'valibot';
 import { isKnownLevel, RELEASE_LEVEL } from '../../db/levels.js';
 import { RESTORE_ADVICE } from '../../db/records.js';
+import { isUnreadable } from '../../db/salvage/damaged-files.js';
 import { Mirror, type MirrorOptions } from '../../mirror/mirror.js';
 import type { Identity } from '../../mirror/startup-decision.js';
 import type { Root } from '../../mirror/trees.js';
@@ -80,7 +81,8 @@ export class NodeDirectory {
     const { fileSystem: fs, root: path, copies } = mirror;
     try {
       const stored = await readRecord(fs, path, mayBeBroken).catch((error) => {
-        if (mayBeBroken && isStoreError(error, 'Corrupt')) return undefined;
+        if (mayBeBroken && (isStoreError(error, 'Corrupt') || isUnreadable(error)))
+          return undefined;
         throw error;
       });
       directory.#record = stored?.record;

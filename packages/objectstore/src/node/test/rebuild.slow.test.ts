@@ -124,6 +124,9 @@ test('a single node refuses a corrupt or missing database, and destroys nothing'
   await cluster.start(0);
   const store = await fill(cluster);
   await cluster.stop(0);
+  // Startup turns the log into a table, so the damage hits rows that nothing else has.
+  await cluster.start(0);
+  await cluster.stop(0);
   const directory = cluster.directoryOf(0);
   const blocks = filesOf(join(directory, 'blocks'));
   for (const [path, next] of [

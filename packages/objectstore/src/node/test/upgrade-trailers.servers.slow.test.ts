@@ -85,7 +85,7 @@ test('trailers begin when the upgrade is final, also beside 0.3.0', { skip }, as
     await assertWhole(store, bodies);
     await nodes[1].stop();
     assert.ok(hasTrailers(diskOf(1)));
-    await assert.rejects(openIndexWith(folder, places[1].directory), /data of version 4/);
+    await assert.rejects(openIndexWith(folder, places[1].directory), /data of version 5/);
   } finally {
     await Promise.all(nodes.map((node) => node.kill()));
     await ports.release();

@@ -1,5 +1,6 @@
 import { loopSize } from '../../common/loop-size.js';
 import type { Database } from '../../db/database.js';
+import { type ShardOf, shardIdsOf, shardSetOf } from '../../model/pieces.js';
 import { CLUSTER, CONTAINERS, PIPELINES, TERM } from './rows.js';
 
 const PAGE_ROWS = loopSize(4096, 2);
@@ -32,4 +33,19 @@ export async function prepareRestoredScm(database: Database): Promise<void> {
     if (page.length < PAGE_ROWS) return;
     from = `${page.at(-1)?.[0]}\0`;
   }
+}
+
+/** By the id of each container and of each of its shards: what a datanode's row says of it. */
+export async function provenancesIn(
+  database: Database,
+): Promise<Map<number, { readonly origin: string; readonly shard?: ShardOf }>> {
+  const found = new Map<number, { origin: string; shard?: ShardOf }>();
+  for await (const page of database.pages(CONTAINERS, { prefix: '' }, PAGE_ROWS)) {
+    for (const [, { id, pipelineId: origin, layout }] of page) {
+      const shard = layout && { ...shardSetOf(layout), ownerId: id };
+      const provenance = { origin, ...(shard && { shard }) };
+      for (const one of shard ? shardIdsOf(shard) : [id]) found.set(one, provenance);
+    }
+  }
+  return found;
 }

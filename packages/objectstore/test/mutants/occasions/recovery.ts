@@ -22,6 +22,8 @@ export const RECOVERY_OCCASIONS: readonly Occasion[] = [
     faults: ['repair after a start'],
     shape: { ...THREE, ...BUSY },
   },
+  { title: /a live table is linked/, faults: ['backup'], shape: { ...ONE, ...BUSY, disks: 0 } },
+  { title: /^rule sectors: /, faults: ['bad sectors in the metadata'], shape: { ...ONE, ...BUSY } },
   { title: /writeCheckpoint:/, faults: ['backup'], shape: ONE },
   { title: /^rule a frozen store removes/, faults: ['backups during a freeze'], shape: ONE },
   {

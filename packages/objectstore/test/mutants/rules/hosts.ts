@@ -60,6 +60,15 @@ const TESTED: readonly (readonly [Row, NamedTest])[] = [
   ],
   [
     [
+      'checkpoint: the scrub changes nothing',
+      'datanode/disk/backup-scrub.ts',
+      'found.crc !== (crc ?? found.crc)',
+      'false',
+    ],
+    [SCRIPTED, 'the scrub finds'],
+  ],
+  [
+    [
       'checkpoint: a member is behind',
       'node/recovery/own-backups.ts',
       '(await appliedOn(node.address)) < needed',
@@ -99,6 +108,13 @@ export const HOST_ROWS: readonly Row[] = [
     'datanode/disk/disk-backups.ts',
     'backupsOn(disk, outdated)',
     'outdated',
+  ],
+  [
+    'checkpoint: a live table is linked',
+    'datanode/disk/checkpoint-writer.ts',
+    'copyStart(from, [fs, to], sizeBytes, beforeWrite)',
+    `(isTable && (await tryLink(fs, from[1], to))
+      ? checksumOfFile(from) : copyStart(from, [fs, to], sizeBytes, beforeWrite))`,
   ],
   ...TESTED.map(([row]) => row),
 ];

@@ -29,7 +29,7 @@ export const NODE_ROWS: readonly Row[] = [
   [
     'a recovery ignores the log of its member',
     'node/recovery/seed.ts',
-    'await replayLog(platform, definition, database, log)',
+    'await replayLog(definition, database, log)',
     'undefined',
   ],
   [

@@ -1,4 +1,5 @@
 import { AIMED_FAULTS } from './aimed.js';
+import { SECTOR_FAULTS } from './bad-sectors.js';
 import { CLUSTER_CHANGES } from './cluster-changes.js';
 import { CODING_FAULTS } from './coding.js';
 import { COINCIDENCES } from './coincidences.js';
@@ -59,8 +60,13 @@ export const FAULTS_WITHOUT_DIRECTORY: readonly Fault[] = [
   ...CODING_FAULTS.filter(({ name }) => name.endsWith('a trailer')),
 ];
 
-/** They act on a node's threads, hosts and reads, wherever its metadata is. */
-export const PART_FAULTS: readonly Fault[] = [...THREAD_FAULTS, ...HOST_FAULTS, ...READ_FAULTS];
+/** They act on a node's threads, hosts, reads and sectors, wherever its metadata is. */
+export const PART_FAULTS: readonly Fault[] = [
+  ...THREAD_FAULTS,
+  ...HOST_FAULTS,
+  ...READ_FAULTS,
+  ...SECTOR_FAULTS,
+];
 
 /** All that a scenario may name. */
 export const ALL_FAULTS: readonly Fault[] = [

@@ -137,7 +137,7 @@ export function backups(run: Run): Observer {
     },
     onRemoval(removal) {
       const { machine, volume, path } = removal;
-      const isScratch = /\.staged\/|\/(db|index)\/|\.(json|lock|tmp)$/.test(path);
+      const isScratch = /\.staged\/|\/(db|index)(\.incoming)?\/|\.(json|lock|tmp)$/.test(path);
       // `reconciled-logs.ts` checks that another copy has the entries that a copy gives up.
       if (machine.runsCommand && !isScratch && !isBeingReconciled(removal)) {
         run.fail(NAME, `a restore on ${machine.host} removes ${path}`);

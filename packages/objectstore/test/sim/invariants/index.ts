@@ -12,6 +12,7 @@ import { compactions, folders } from './folders.js';
 import { foreignDrives } from './foreign-drives.js';
 import { abandonedHosts } from './hosts.js';
 import { backups, freezes, frozenBackups, repairs } from './incidents.js';
+import { independentBackups } from './independent-backups.js';
 import { indexOrder } from './index-order.js';
 import { inlineBytes } from './inline-bytes.js';
 import { keptBlocks } from './kept-blocks.js';
@@ -26,6 +27,7 @@ import { setAsideFiles } from './orphans.js';
 import { protectedWrites } from './protected-writes.js';
 import { eventQueues, retentions, revisions } from './protections.js';
 import { readErrors } from './read-errors.js';
+import { readableRows } from './readable-rows.js';
 import { reportedCorruption, servedBytes } from './reads.js';
 import { reconciledLogs } from './reconciled-logs.js';
 import { referenceCounts } from './reference-counts.js';
@@ -99,7 +101,9 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   keptBlocks,
   backups,
   frozenBackups,
+  independentBackups,
   restoredRows,
+  readableRows,
   trueStatus,
   stopGate,
   nodes,

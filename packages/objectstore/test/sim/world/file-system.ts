@@ -3,6 +3,7 @@ import { SimInode, type SimProcess } from 'kontiki/internal/simulator';
 import type { PinnedFolder, StoreFileSystem } from '#src/rpc/file-system.js';
 import type { Removal } from '../observer.js';
 import type { Run } from '../run.js';
+import { openSectors, readSectors } from './bad-sectors.js';
 import type { Machine } from './machine.js';
 import { VOLUME_BYTES, type Volume } from './volume.js';
 
@@ -106,7 +107,7 @@ function fileSystemOf(run: Run, machine: Machine, view: View): StoreFileSystem {
       at(given, (fs, path, volume) => {
         if (volume.isReadOnly && flags === 'r+') return refuse('EROFS', given);
         if (!flags.startsWith('r')) run.emit((observer) => observer.onCreate?.(machine, given));
-        if (!path.includes('/containers/')) return fs.open(path, flags);
+        if (!path.includes('/containers/')) return openSectors(fs, volume, path, flags);
         if (flags.startsWith('w') && !flags.includes('x'))
           shortens(run, { machine, volume, path }, 0);
         return fs.open(path, flags).then((file) => watched(run, file, { machine, volume, path }));
@@ -144,7 +145,7 @@ function fileSystemOf(run: Run, machine: Machine, view: View): StoreFileSystem {
       }),
     freeBytes: (given) =>
       at(given, (fs, path, volume) => fs.stat(path).then(() => volume.availableBytes)),
-    readFile: (given) => at(given, (fs, path) => fs.readFile(path)),
+    readFile: (given) => at(given, (fs, path, volume) => readSectors(fs, volume, path)),
     unlink: (given) => at(given, (fs, path) => fs.unlink(path)),
     mkdir: (given, options) => at(given, (fs, path) => fs.mkdir(path, options)),
     removeTree: (given) => at(given, (fs, path) => fs.removeTree(path)),

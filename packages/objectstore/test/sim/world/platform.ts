@@ -2,14 +2,14 @@ import type { Logger } from 'kontiki';
 import type { SimProcess } from 'kontiki/internal/simulator';
 import { logEventOf } from '#src/common/log-events.js';
 import { simulatedEngine } from '#src/db/engine/simulated-engine.test-support.js';
-import type { DatabaseEngine, StoredRows } from '#src/db/engine/types.js';
+import type { InstanceEngine, StoredRows } from '#src/db/engine/types.js';
 import type { CommandObserver } from '#src/db/state-machine.js';
 import type { Platform } from '#src/node/platform.js';
 import { type ServiceGroup, type StoreRuntime, transportOf } from '#src/rpc/transport.js';
 import { WEBHOOK } from '../model/events.js';
 import type { DatabaseName } from '../observer.js';
 import type { Run } from '../run.js';
-import { isCrowded } from '../settings.js';
+import { hasBadSectors, isCrowded } from '../settings.js';
 import { webhookOf } from '../workload/protection.js';
 import { modelWebhookOf } from '../workload/visitors/events.js';
 import { checksumPlatformOf } from './checksum-threads.js';
@@ -92,10 +92,11 @@ export function loggerOf(run: Run, machine: Machine): Logger {
 }
 
 /** The simulated engine, which shows the invariants each batch and the rows that are durable. */
-function engineOf(run: Run, machine: Machine, process: SimProcess): DatabaseEngine {
+function engineOf(run: Run, machine: Machine, process: SimProcess): InstanceEngine {
   const engine = simulatedEngine({
     compactionBytes: (isCrowded(run.scenario) ? 256 : 16) * 1024,
     readsPerSeek: 4,
+    hasWitness: hasBadSectors(run.scenario),
   });
   const watch = (directory: string, rows: StoredRows): StoredRows => {
     if (machine.process !== process) return rows;
@@ -114,6 +115,7 @@ function engineOf(run: Run, machine: Machine, process: SimProcess): DatabaseEngi
     return rows;
   };
   return {
+    salvage: engine.salvage,
     maxPendingChanges: run.scenario.maxPendingChanges,
     cacheBytes: run.scenario.isCold ? 0 : undefined,
     create: async (directory, fs) => watch(directory, await engine.create(directory, fs)),

@@ -3,7 +3,7 @@
  * the replies from which datanodes learn it. Each learns the true one at a start or at its next
  * question, so some write the former formats beside others that do not.
  */
-import { RELEASE_LEVEL } from '#src/db/levels.js';
+import { TRAILER_LEVEL } from '#src/datanode/storage/trailers.js';
 import type { ControlRequest } from '#src/rpc/control/control-protocol.js';
 import type { Run } from '../run.js';
 
@@ -12,7 +12,7 @@ export function delayUpgrade(run: Run, request: ControlRequest, reply: Promise<u
   if (`${Object.keys(request.args as object)}` !== 'volume') return;
   const lower = (result: unknown): void => {
     const found = result as { level: number };
-    found.level = Math.min(found.level, RELEASE_LEVEL - 1);
+    found.level = Math.min(found.level, TRAILER_LEVEL - 1);
   };
   // The caller gets the failure.
   reply.then(lower, () => undefined);

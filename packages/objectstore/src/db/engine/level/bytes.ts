@@ -4,6 +4,16 @@ import { crc32c } from '../../../model/crc.js';
 /** A file does not follow its format. The message continues a sentence that names the file. */
 export class MalformedFile extends Error {}
 
+/** Undefined if the bytes that `parse` reads do not follow their format. */
+export function unlessMalformed<Result>(parse: () => Result): Result | undefined {
+  try {
+    return parse();
+  } catch (error) {
+    if (!(error instanceof MalformedFile)) throw error;
+    return undefined;
+  }
+}
+
 /** LevelDB stores a CRC-32C rotated and with a constant added. */
 export function masked(crc: number): number {
   return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;

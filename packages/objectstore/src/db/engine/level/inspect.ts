@@ -77,7 +77,7 @@ export async function inspectLogs(
 }
 
 /** The number of the first change (8 bytes), their count (4), then the changes. */
-function batchOf(record: Buffer): LoggedBatch {
+export function batchOf(record: Buffer): LoggedBatch {
   const before = Number(record.readBigUInt64LE(0)) - 1;
   return {
     before,

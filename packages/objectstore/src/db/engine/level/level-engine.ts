@@ -17,6 +17,7 @@ import { checkTable, noteCheck, passedChecks } from './files.js';
 import { type Inspection, inspect } from './inspect.js';
 import { inWitness, LevelRows, OFFSET, SUSPECT } from './level-rows.js';
 import { inUse, NativeRows } from './native-rows.js';
+import { salvage } from './salvage.js';
 import { witnessBatchOf } from './witnessed-rows.js';
 
 const MIB = 1024 * 1024;
@@ -35,6 +36,8 @@ const SMALL_BYTES = MIB;
 /** It works only on the machine's file system, or on one that passes its calls on to that. */
 export const levelEngine: InstanceEngine = {
   activity: async () => `${passedChecks()} ${await NativeRows.activity()}`,
+
+  salvage,
 
   async create(directory, fs) {
     const rows = await NativeRows.open(directory, fs, { ...ROWS, createIfMissing: true });

@@ -4,6 +4,7 @@ import { Semaphore } from 'kontiki/internal';
 import { codeOf, writeFile } from '../../../common/files.js';
 import type { StoreFileSystem } from '../../../rpc/file-system.js';
 import { isCorrupt } from '../../records.js';
+import { isUnreadable } from '../../salvage/damaged-files.js';
 import type { Batch, InstanceRows, StoredSnapshot, StoredTable } from '../types.js';
 import { CHECKPOINT_FOLDER, type CheckpointFile } from '../types.js';
 import { CheckpointLinks } from './checkpoint-links.js';
@@ -98,7 +99,7 @@ export class LevelRows implements InstanceRows {
   readonly #fail = async (error: unknown): Promise<never> => {
     const { fileSystem: fs, directory } = this.#rows;
     // Without that file, the next start finds the corruption a little later.
-    if (isCorrupt(error))
+    if (isCorrupt(error) || isUnreadable(error))
       await Promise.allSettled([writeFile(fs, `${directory}/${SUSPECT}`, async () => {})]);
     throw error;
   };

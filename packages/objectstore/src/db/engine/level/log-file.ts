@@ -52,6 +52,34 @@ export function readLog(file: Buffer): LogContent {
   return { records, endsBadly: badAt !== undefined };
 }
 
+/** All records that pass their checksums, also after wrong bytes. */
+export function salvageRecords(file: Buffer): LogContent {
+  const records: Buffer[] = [];
+  /** Undefined between two records, and after wrong bytes. */
+  let fragments: Buffer[] | undefined;
+  let wholeEnd = 0;
+  for (let at = 0; at + HEADER_BYTES <= file.length; ) {
+    const blockEnd = at - (at % BLOCK_BYTES) + BLOCK_BYTES;
+    const end = at + HEADER_BYTES + file.readUInt16LE(at + 4);
+    const type = file[at + 6] as number;
+    const isPlausible = type >= WHOLE && type <= LAST && end <= Math.min(blockEnd, file.length);
+    if (!isPlausible || checksumOf(file.subarray(at + 6, end)) !== file.readUInt32LE(at)) {
+      // Zeros fill the end of a block in which no header fits.
+      if (at + HEADER_BYTES <= blockEnd) fragments = undefined;
+      at++;
+      continue;
+    }
+    if (type === WHOLE || type === FIRST) fragments = [];
+    fragments?.push(file.subarray(at + HEADER_BYTES, end));
+    if (fragments !== undefined && (type === WHOLE || type === LAST)) {
+      records.push(Buffer.concat(fragments));
+      [fragments, wholeEnd] = [undefined, end];
+    }
+    at = end;
+  }
+  return { records, endsBadly: file.length - wholeEnd >= HEADER_BYTES };
+}
+
 /** Whether a fragment that seems to be truncated passes its checksum with a smaller length. */
 function hasWrongLength(fragment: Buffer): boolean {
   const expected = fragment.readUInt32LE(0);

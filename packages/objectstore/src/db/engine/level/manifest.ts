@@ -5,12 +5,17 @@ import { ByteReader, MalformedFile } from './bytes.js';
 import { fileName, numbersIn, parseFile } from './files.js';
 import { readLog } from './log-file.js';
 
+export interface ListedTable extends StoredTable {
+  readonly level: number;
+  readonly lastKey: string;
+}
+
 export interface Manifest {
   readonly name: string;
   readonly file: Buffer;
   readonly logNumber: number;
   readonly sequence: number;
-  readonly tables: StoredTable[];
+  readonly tables: ListedTable[];
 }
 
 /** The database may be open: LevelDB only appends to its manifest. */
@@ -29,7 +34,7 @@ export async function logsOf(
   return [logNumber, ...later].map((number) => fileName(number, 'log'));
 }
 
-function manifestNameOf(current: Buffer): string {
+export function manifestNameOf(current: Buffer): string {
   const name = /^(MANIFEST-\d+)\n$/.exec(current.toString('latin1'))?.[1];
   if (name === undefined) throw new MalformedFile('names no manifest');
   return name;
@@ -47,11 +52,11 @@ const FIELD = {
 } as const;
 
 /** A manifest that lost its end names a log or a table that has been deleted since. */
-function parseManifest(name: string, file: Buffer): Manifest {
+export function parseManifest(name: string, file: Buffer): Manifest {
   const { records, endsBadly } = readLog(file);
   if (endsBadly) throw new MalformedFile('fails a checksum');
   const numbers = new Map<number, number>();
-  const tables = new Map<number, StoredTable>();
+  const tables = new Map<number, ListedTable>();
   for (const record of records) {
     // An edit lists its removals first, so a table that moves to another level stays.
     for (const edit = new ByteReader(record); !edit.isAtEnd; ) readField(edit, numbers, tables);
@@ -65,7 +70,7 @@ function parseManifest(name: string, file: Buffer): Manifest {
 function readField(
   edit: ByteReader,
   numbers: Map<number, number>,
-  tables: Map<number, StoredTable>,
+  tables: Map<number, ListedTable>,
 ): void {
   const field = edit.varint();
   switch (field) {
@@ -88,10 +93,10 @@ function readField(
       return;
     case FIELD.addedTable: {
       // A level, a number, a size, and the first and the last key, each with a sequence number.
-      const [, number, sizeBytes] = [edit.varint(), edit.varint(), edit.varint()];
+      const [level, number, sizeBytes] = [edit.varint(), edit.varint(), edit.varint()];
       const firstKey = edit.bytes().subarray(0, -8).toString();
-      edit.bytes();
-      tables.set(number, { name: fileName(number, 'ldb'), sizeBytes, firstKey });
+      const lastKey = edit.bytes().subarray(0, -8).toString();
+      tables.set(number, { name: fileName(number, 'ldb'), sizeBytes, level, firstKey, lastKey });
       return;
     }
     default:

@@ -2,38 +2,50 @@
 import type { VirtualFile } from 'kontiki';
 import { ByteReader, checksumOf, MalformedFile } from './bytes.js';
 
-const FOOTER_BYTES = 48;
+export const FOOTER_BYTES = 48;
 const MAGIC = Buffer.from('57fb808b247547db', 'hex');
 /** The compression type and the checksum. */
-const TRAILER_BYTES = 5;
+export const TRAILER_BYTES = 5;
 
 /** It reads so much at a time, which bounds its memory and its turns on the thread. */
 const WINDOW_BYTES = 1024 * 1024;
 
 type TableFile = Pick<VirtualFile, 'read'>;
-type Handle = readonly [start: number, end: number];
+export type Handle = readonly [start: number, end: number];
 
 export async function verifyTable(file: TableFile, sizeBytes: number): Promise<void> {
   const window = new Window(file, sizeBytes);
   const ending = await window.load([Math.max(0, sizeBytes - FOOTER_BYTES), sizeBytes]);
+  for (const handle of indexesOf(ending)) {
+    for (const [, value] of entriesOf(handle, window.get(handle) ?? (await window.load(handle)))) {
+      const listed = handleOf(new ByteReader(value));
+      verified(listed, window.get(listed) ?? (await window.load(listed)));
+    }
+  }
+}
+
+/** Where the two indexes lie, by the last `FOOTER_BYTES` of a table. */
+export function indexesOf(ending: Buffer): readonly [ofFilter: Handle, ofData: Handle] {
   if (ending.length < FOOTER_BYTES || !ending.subarray(-MAGIC.length).equals(MAGIC)) {
     throw new MalformedFile('has no footer');
   }
   const footer = new ByteReader(ending);
-  for (const handle of [handleOf(footer), handleOf(footer)]) {
-    const index = verified(handle, window.get(handle) ?? (await window.load(handle)));
-    const content = index.subarray(0, -1);
-    const block = index.at(-1) === 0 ? Buffer.from(content) : uncompress(content);
-    const restarts = new ByteReader(block.subarray(-4)).integer(4);
-    const entries = new ByteReader(block.subarray(0, -4 * (restarts + 1)));
-    while (!entries.isAtEnd) {
-      entries.varint();
-      const keyBytes = entries.varint();
-      const handleBytes = entries.varint();
-      entries.bytes(keyBytes);
-      const listed = handleOf(new ByteReader(entries.bytes(handleBytes)));
-      verified(listed, window.get(listed) ?? (await window.load(listed)));
-    }
+  return [handleOf(footer), handleOf(footer)];
+}
+
+/** The entries of a block. `bytes` are verified and copied before the first entry is returned. */
+export function* entriesOf(handle: Handle, bytes: Buffer): Generator<[key: Buffer, value: Buffer]> {
+  const stored = verified(handle, bytes);
+  const content = stored.subarray(0, -1);
+  const block = stored.at(-1) === 0 ? Buffer.from(content) : uncompress(content);
+  const restarts = new ByteReader(block.subarray(-4)).integer(4);
+  const entries = new ByteReader(block.subarray(0, -4 * (restarts + 1)));
+  for (let key: Buffer = Buffer.alloc(0); !entries.isAtEnd; ) {
+    // A key begins with so many bytes of the key before.
+    const [shared, own, valueBytes] = [entries.varint(), entries.varint(), entries.varint()];
+    const rest = entries.bytes(own);
+    key = shared === 0 ? rest : Buffer.concat([key.subarray(0, shared), rest]);
+    yield [key, entries.bytes(valueBytes)];
   }
 }
 
@@ -70,7 +82,7 @@ class Window {
 }
 
 /** Where a block lies, with its trailer. */
-function handleOf(input: ByteReader): Handle {
+export function handleOf(input: ByteReader): Handle {
   const start = input.varint();
   return [start, start + input.varint() + TRAILER_BYTES];
 }

@@ -10,7 +10,7 @@ import type { Batch, StoredPage, StoredRows, StoredSnapshot } from '../types.js'
 
 type Rows = Pick<StoredRows, 'snapshot' | 'write' | 'close'>;
 
-function witnessOf(record: string | undefined): string | undefined {
+export function witnessOf(record: string | undefined): string | undefined {
   return record === undefined ? undefined : crc32c(record).toString(36);
 }
 

@@ -1,0 +1,73 @@
+/** Each of these takes out one rule of the repair of damaged metadata (spec: O-137). */
+import type { Exception, NamedTest } from '../exceptions.js';
+import type { Row } from '../fixes.js';
+
+const COMBINATION = 'db/salvage/combination.ts';
+const OF_FILES = 'db/salvage/combination.slow.test.ts';
+const OF_NODES = 'node/recovery/damage.slow.test.ts';
+
+const TESTED: readonly (readonly [Row, NamedTest])[] = [
+  [
+    [
+      'salvage: a denied read is a loss',
+      'db/salvage/damaged-files.ts',
+      'isReadOnly(error)',
+      'false',
+    ],
+    [OF_FILES, 'a denied read'],
+  ],
+  [
+    ['salvage: a node accepts a loss', 'node/recovery/self-repair.ts', 'isExact(salvaged)', 'true'],
+    [OF_NODES, 'restore loses only'],
+  ],
+  [
+    [
+      'salvage: no block is recounted',
+      'node/recovery/seed.ts',
+      "missing && name === 'om'",
+      'false',
+    ],
+    [OF_NODES, 'restore loses only'],
+  ],
+  [
+    [
+      'salvage: no trailer is read',
+      'datanode/start/lost-rows.ts',
+      'row.shard && { unindexedFrom: 0 }',
+      'undefined',
+    ],
+    [OF_NODES, 'from their trailers'],
+  ],
+  [
+    ['salvage: a broken log overwrites another', 'mirror/reconcile.ts', 'canStart === 1', 'true'],
+    [OF_NODES, 'takes each entry'],
+  ],
+  [
+    [
+      'salvage: a later backup is replaced',
+      'datanode/disk/backup-retention.ts',
+      '(header?.appliedIndex ?? -1) <= appliedIndex',
+      'true',
+    ],
+    ['../test/sim/scripted/checkpoints.slow.test.ts', 'has come further'],
+  ],
+];
+
+export const SALVAGE_ROWS: readonly Row[] = [
+  [
+    'sectors: a database is taken whole or not at all',
+    'node/recovery/salvage.ts',
+    'reach === beyond',
+    'true',
+  ],
+  ['sectors: no other source is asked', COMBINATION, 'isDamaged ? more : []', '[]'],
+  ['sectors: a gap hides no version', 'db/salvage/layers.ts', 'gapRank === Infinity', 'true'],
+  ['sectors: any version passes for the last', COMBINATION, 'witnessOf(record) === wanted', 'true'],
+  ...TESTED.map(([row]) => row),
+];
+
+export const SALVAGE_EXCEPTIONS: readonly Exception[] = TESTED.map(([[title], test]) => ({
+  mutant: `rule ${title}`,
+  reason: 'It needs a loss of rows, which the fault of bad sectors avoids, or a rare mistake.',
+  test,
+}));
