@@ -8,7 +8,13 @@ export const DISK_OCCASIONS: readonly Occasion[] = [
     gapMs: 6000,
     shape: { ...ONE, disks: 2, containerBlocks: 4 },
   },
-  { title: /^rule a (read error|repair needs no consent)/, faults: ['read errors that pass'] },
+  {
+    title: /^rule a (read error passes|repair needs no consent)/,
+    faults: ['read errors that pass'],
+    firstMs: 3000,
+    afterMs: 6000,
+    shape: ONE,
+  },
   { title: /^sync .* setDiskEmptying/, faults: ['emptied disk'], shape: { ...ONE, disks: 2 } },
   {
     title: /#removeConfirmed: !this|^rule (an old index|a start removes any)/,
