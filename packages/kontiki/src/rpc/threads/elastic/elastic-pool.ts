@@ -2,6 +2,7 @@ import { Demand, SATURATED, threadsFor } from '../../../common/demand.js';
 import { messageOf } from '../../../common/errors.js';
 import type { Logger } from '../../../common/logger.js';
 import type { Runtime, Timer } from '../../../common/runtime.js';
+import { askForCollection } from '../../../runtime/collect-garbage.js';
 import {
   busyMeter,
   machineMeans,
@@ -65,6 +66,7 @@ export class ElasticPool implements MemberPool {
   #retryPauseChecks: number = RETRY_PAUSE_CHECKS[0];
   #startedCount = 0;
   #hasWarned = false;
+  #hasGarbage = false;
 
   constructor(machine: PoolMachine) {
     this.#machine = machine;
@@ -128,6 +130,7 @@ export class ElasticPool implements MemberPool {
   #check(): void {
     this.#scheduleCheck();
     this.#checks++;
+    if (this.#hasGarbage) this.#collect();
     const mainBusy = this.#machine.mainBusy();
     if (this.threadCount === 0 && mainBusy < SATURATED) {
       this.#demand.observe([{ busy: mainBusy, requests: 0, connections: 0 }], () => 0);
@@ -238,10 +241,21 @@ export class ElasticPool implements MemberPool {
   }
 
   #stop(link: ThreadLink): void {
-    const stopping: Promise<void> = link
-      .stop(STOP_LIMIT_MS, [ToThread.STOP])
-      .then(() => void this.#stopping.delete(stopping));
+    const stopping: Promise<void> = link.stop(STOP_LIMIT_MS, [ToThread.STOP]).then(() => {
+      this.#stopping.delete(stopping);
+      this.#hasGarbage = true;
+    });
     this.#stopping.add(stopping);
+  }
+
+  /** Gives back the buffers that ended threads have shared with this one. */
+  #collect(): void {
+    this.#hasGarbage = false;
+    try {
+      askForCollection();
+    } catch (error) {
+      this.#log('warn', `the memory of an I/O thread is freed later: ${messageOf(error)}`);
+    }
   }
 
   /** The pool writes to the log of a member with bulk traffic, or else of its oldest member. */
