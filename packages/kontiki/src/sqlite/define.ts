@@ -17,15 +17,15 @@ import { initialSession } from './session.js';
 import type { Settled, SlowQueries, SqlDatabase, SqliteMachineSpec } from './types.js';
 
 /** To a client, a slow query is a query like any other. Throws InvalidArgumentError. */
-function compileAll(spec: AnySpec, slow: SlowQueries, driver: string): Program {
+function compileAll(given: AnySpec, slow: SlowQueries, driver: string): Program {
   requireOptions('defineSqliteMachine', { slowQueries: slow }, { slowQueries: 'object' });
-  if (Object.keys(slow).length === 0) return compile(spec, driver);
-  const queries = Object.entries(spec.queries ?? {}).map(([name, run]) => [
+  if (Object.keys(slow).length === 0) return compile(given, driver);
+  const queries = Object.entries(given.queries ?? {}).map(([name, run]) => [
     name,
-    typeof run === 'function' ? run.bind(spec.queries) : run,
+    typeof run === 'function' ? run.bind(given.queries) : run,
   ]);
   for (const [name, run] of Object.entries(slow)) {
-    if (Object.hasOwn(spec.queries ?? {}, name)) {
+    if (Object.hasOwn(given.queries ?? {}, name)) {
       const text = `defineSqliteMachine: the slow query "${name}" has the name of a query`;
       throw new InvalidArgumentError(printable(text));
     }
@@ -33,7 +33,7 @@ function compileAll(spec: AnySpec, slow: SlowQueries, driver: string): Program {
     const call: SlowQueries[string] = (database, input) => run.call(slow, database, input);
     queries.push([name, typeof run === 'function' ? call : run]);
   }
-  const program = compile({ ...spec, queries: Object.fromEntries(queries) }, driver);
+  const program = compile({ ...given, queries: Object.fromEntries(queries) }, driver);
   const handlers = [...program.handlers].map(
     ([name, handler]) => [name, { ...handler, isSlow: Object.hasOwn(slow, name) }] as const,
   );

@@ -11,7 +11,7 @@ import { untilHealthy } from './cluster.test-support.js';
 import { buildRelease, unlessKnown } from './releases.test-support.js';
 import { assertMembersAgree } from './upgrade-members.test-support.js';
 
-const RELEASE = '19d43122';
+const RELEASE = '2457c0bb';
 const skip = unlessKnown(RELEASE);
 /** An empty object, one in a pack, one in a file of its own, and one in shards. */
 const SIZES = [0, 2000, 600_000, 3_000_000];
