@@ -2,12 +2,10 @@
 import assert from 'node:assert/strict';
 import { availableParallelism } from 'node:os';
 import { test } from 'node:test';
+import { machineMeans } from 'kontiki/internal';
 import { eventually } from 'kontiki/testing';
 import { StoreCluster } from 'kontiki-objectstore/testing';
-import {
-  affordableThreads,
-  machineMeans,
-} from '../packages/objectstore/dist/node/gateway/machine-threads.js';
+import { affordableThreads } from '../packages/objectstore/dist/node/gateway/machine-threads.js';
 
 const METRICS_PORT_OFFSET = 6;
 
