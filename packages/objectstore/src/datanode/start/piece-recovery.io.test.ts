@@ -144,7 +144,7 @@ test('a disk that returns after further starts recovers its pieces', async (t) =
 });
 
 for (const end of ['crash', 'stop']) {
-  test(`a rebuild replaces a folder only if its rows were complete, after a ${end}`, async (t) => {
+  test(`a returning folder is used again only if its rows were complete: a ${end}`, async (t) => {
     await using one = await opened(t, { disks: 4, settings: { diskCheckMs: 50 } });
     const { node, set } = one;
     const folder = one.folderOf(0);
@@ -153,10 +153,17 @@ for (const end of ['crash', 'stop']) {
     renameSync(disk, `${node.directory}/away`);
     await node.start();
     await set.build(0, { replicas: [], layouts: [set.located([0])] });
+    const rebuilt = one.folderOf(0);
+    ok(rebuilt !== folder && existsSync(rebuilt));
     await node.stop();
     renameSync(`${node.directory}/away`, disk);
     await node.start();
-    if (end === 'stop') return void (await until('it is removed', () => !existsSync(folder)));
+    if (end === 'stop') {
+      await until('the rebuilt folder is removed', () => !existsSync(rebuilt));
+      deepEqual([one.folderOf(0), one.counts()], [folder, [1, 1, 1]]);
+      await assertReadable(one.cluster, set, one.blocks);
+      return deepEqual(await node.role.unaccounted(), []);
+    }
     await until('some disk checks', () => node.heartbeats.length > 50);
     deepEqual(await node.role.unaccounted(), [folder]);
   });
