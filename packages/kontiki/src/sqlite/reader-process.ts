@@ -50,7 +50,7 @@ export class ReaderProcess {
   /** Resolves when the process holds the database no more. */
   readonly exited: Promise<void>;
   readonly #child: ChildProcess;
-  /** It replies in the order of the requests. */
+  /** The requests without a reply, oldest first. The process replies in this order. */
   readonly #waiting: Deferred<unknown>[] = [];
   #ended: Error | undefined;
 

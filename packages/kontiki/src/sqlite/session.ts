@@ -100,7 +100,7 @@ export class Session {
   readonly #parsed = new Map<string, Parsed>();
   readonly #savepoint: Record<'open' | 'rollBack' | 'release', Statement>;
   readonly #electionTimeoutMs: number | undefined;
-  /** Those of queries, which need not agree with other members. */
+  /** The rules for queries, which need not agree with those of other members. */
   readonly #ownRules: Rules;
   #commandRules: Rules;
   #commandMs = 0;

@@ -46,7 +46,7 @@ testDrivers('a migration that catches errors keeps the rows too', (driver) => {
     try {
       db.exec(rebuild());
     } catch {
-      // It goes on, as if the table had been rebuilt before.
+      // The migration continues, as if the table had been rebuilt before.
     }
   };
   session.change('migrate', [careless]);

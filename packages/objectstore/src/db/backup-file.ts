@@ -32,7 +32,7 @@ export interface BackupHeader {
    * write it, and may have linked the files instead.
    */
   readonly copiedFrom?: string | undefined;
-  /** Of a checkpoint of the OM: it has at least this entry of the log. 0.4.0 does not write it. */
+  /** A log index that a checkpoint of the OM has applied. Release 0.4.0 does not write it. */
   readonly appliedIndex?: number | undefined;
 }
 

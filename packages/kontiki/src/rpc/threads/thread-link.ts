@@ -44,7 +44,7 @@ export const createWorker: CreateThread = (name, workerData) =>
 export interface ThreadEnd {
   /** Of a channel: see `ChannelOptions`. */
   readonly isBulk?: boolean;
-  /** Of a server: where its log lines go. Default: the logger of the thread. */
+  /** The logger for the lines of a server. Default: the logger of the thread. */
   readonly logger?: Logger;
   receive(record: FromThreadRecord, messages: PacketReader): void;
   /** The thread has exited, and all its sockets are gone. */

@@ -52,7 +52,7 @@ export class OutcomeRounds {
     this.#recheckIndex = recheckIndex;
   }
 
-  /** It is the same object for as long as the follower needs no other. */
+  /** Returns the same batch object for as long as the follower needs no other. */
   batchFor(peerId: RaftPeerId, nowMs: number): LeaderOutcomes {
     const follower = this.#followerOf(peerId);
     const { batch, report } = follower;

@@ -1,14 +1,14 @@
 /** What a member knows when it is outvoted. */
 export interface ReplacementFacts {
-  /** Its state was replaced already since startup. */
+  /** The member's state was replaced already since startup. */
   readonly hasReplaced: boolean;
-  /** It was the leader when its outcomes began to differ. */
+  /** The member was the leader when its outcomes began to differ. */
   readonly hasLed: boolean;
   /** The leader's own state is outvoted or disputed. */
   readonly isLeaderNamed: boolean;
-  /** It runs the leader's version of the state machine and of SQLite. */
+  /** The member runs the leader's version of the state machine and of SQLite. */
   readonly hasCodeOfLeader: boolean;
-  /** It was restarted after the difference was found. */
+  /** The member was restarted after the difference was found. */
   readonly hasRestarted: boolean;
   /** The difference may come from its commands, and not from its disk or another program. */
   readonly mayBeCode: boolean;

@@ -143,7 +143,7 @@ export async function differingOutcomes(stage: Stage): Promise<void> {
   );
 }
 
-/** A rollout goes on although its first member is not ready. The last good state must survive. */
+/** A rollout continues past a member that is not ready. The last good state must survive. */
 export async function ignoredOutcomes(stage: Stage): Promise<void> {
   const { written, stop, spoil } = await startLedgers(stage);
   const leader = await stage.whenLed();

@@ -180,7 +180,7 @@ async function removePaths(
   await remove(backups);
 }
 
-/** Those of the blocks that every datanode has denied to have, or cannot read. */
+/** Finds the blocks that every datanode either reports as absent or cannot read. */
 async function provenLost(
   cluster: Cluster,
   suspects: LostBlocks,

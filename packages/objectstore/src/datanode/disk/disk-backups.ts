@@ -149,7 +149,7 @@ export class DiskBackups implements BackupStorage {
     };
   }
 
-  /** They go by the calendar, or a node that is restarted every few days would never get to one. */
+  /** Scrubs follow the calendar. By uptime, a node that restarts often would never run one. */
   scheduleScrubs(): void {
     const { tasks, runtime, settings } = this.#deps.environment;
     const intervalMs = settings.scrubIntervalMs;

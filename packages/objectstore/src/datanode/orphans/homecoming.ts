@@ -5,7 +5,7 @@
  *
  * 1. Every block is read from the returned folder, and its files are fsynced. Nothing has changed.
  * 2. One write to the index names that disk and its records, and the disk of the rebuilt folder as
- *    `replacedDiskId`. A start then verifies the returned folder, and removes the rebuilt one.
+ *    `replacedDiskId`. The next startup verifies the returned folder, and removes the rebuilt one.
  */
 import type { Budget } from '../../common/scheduler.js';
 import { isDriveError } from '../../drive/errors.js';

@@ -51,7 +51,7 @@ interface Folder {
   /** The number of its last pack. */
   readonly lastPack: number;
   replacement?: Replacement | undefined;
-  /** It must not take the place of its copy: it was tried, or is being removed. */
+  /** The folder must not replace its copy, because that was tried or it is being removed. */
   isSpent?: true;
 }
 

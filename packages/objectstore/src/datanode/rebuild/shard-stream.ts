@@ -6,9 +6,9 @@
  *
  * It takes only the plain case, and concludes nothing about a loss. It ends before a block on which
  * the sources disagree, that cannot be read, or that fails the writer's checksums. `Rebuild` then
- * goes on from that block with `Refill`, which finds out what is wrong.
+ * continues from that block with `Refill`, which finds out what is wrong.
  *
- * Files get their final names at once. The folder is new, and a start deletes a container that is
+ * Files get their final names at once. The folder is new, and startup deletes a container that is
  * still being copied.
  */
 import { loanOf } from 'kontiki/internal';

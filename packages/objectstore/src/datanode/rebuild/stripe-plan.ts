@@ -53,7 +53,7 @@ export class StripePlan {
   readonly #shard: ShardOf;
   readonly #index: number;
   readonly #sources: readonly Container[];
-  /** Those that may be read. Packs are read from the first, so that those are read in one pass. */
+  /** The shards that may be read. Packs come from the first ones, which are read in one pass. */
   readonly #readable: readonly Container[];
 
   /** `sources` are all other shards of the set that the rebuild lists. */

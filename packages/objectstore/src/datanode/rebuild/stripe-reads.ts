@@ -31,7 +31,7 @@ interface Run {
 const MAX_GAP_BYTES = 2 * 1024 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
-/** Its results are views of one buffer, and are valid until its next read. */
+/** Reads stripes into one buffer. A result is a view of it, and is valid until the next read. */
 export class StripeReader {
   readonly #files: Environment['files'];
   #buffer = Buffer.alloc(0);
@@ -40,7 +40,7 @@ export class StripeReader {
     this.#files = files;
   }
 
-  /** After a rejection it must not be used again, since a read that has timed out may go on. */
+  /** After a rejection it must not be used again, since a read that has timed out may continue. */
   async read(batch: readonly Stripe[]): Promise<ReadStripe[]> {
     const stripes = batch.map(({ planned, start, end }) => ({
       planned,

@@ -113,7 +113,7 @@ export interface ContainerRow {
   readonly preservedPacks?: number | undefined;
   /** A disk with a second folder of it, which a copy has replaced or a move has left. */
   readonly replacedDiskId?: string | undefined;
-  /** That second folder is the durable original of this shard, which was rebuilt in its absence. */
+  /** The folder on `replacedDiskId` is the durable original of this rebuilt shard. */
   readonly mayReturn?: true | undefined;
   /** Its disk or directory is missing, and nothing waits for its return. */
   readonly isWrittenOff?: boolean | undefined;

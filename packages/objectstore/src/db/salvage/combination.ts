@@ -16,7 +16,7 @@ import { END, lower } from './layers.js';
 export interface Sources {
   /** The database whose state is rebuilt, and then the others that have exactly that state. */
   readonly same: readonly DamagedDatabase[];
-  /** Those of other times, in the order in which a row that cannot be proved is taken from them. */
+  /** The databases of other times, in order of preference for a row that cannot be proved. */
   readonly others: readonly DamagedDatabase[];
   /** Records that a row may have, by key. Only a matching checksum makes use of one. */
   readonly guesses?: ReadonlyMap<string, readonly string[]>;

@@ -11,7 +11,7 @@ import { type DatabaseFiles, type Found, LayeredStore, lower, type StoreFiles } 
 
 /** What one database says about one key. */
 export interface Evidence {
-  /** It passes its own checksum, but may be an earlier version. */
+  /** The record passes its own checksum, but may be an earlier version. */
   readonly record?: string | undefined;
   /** `record` is the row, or else the row does not exist. */
   readonly isCertain: boolean;
@@ -45,7 +45,7 @@ const UNKNOWN: Found = { value: undefined, isCertain: false };
 export class DamagedDatabase {
   /** The number of its last batch. 0 if that cannot be read. */
   readonly flush: number;
-  /** Its files had later batches, of which the first cannot be read. */
+  /** The database's files had later batches, of which the first cannot be read. */
   readonly isCut: boolean;
   readonly #rows: LayeredStore;
   readonly #witness: LayeredStore | undefined;

@@ -25,7 +25,7 @@ export interface Stretch {
 export interface Layer {
   /** Lower is newer. */
   readonly rank: number;
-  /** It has no key before `from`, and none from `end` on. */
+  /** All keys are at least `from`, and less than `end`. */
   readonly from: string;
   readonly end: string;
   /** The result ends after `from`. */
@@ -35,7 +35,7 @@ export interface Layer {
 }
 
 export interface StoreFiles {
-  /** Their ranks begin at 0. */
+  /** The ranks of the tables begin at 0. */
   readonly tables: readonly Layer[];
   /** Those that are in no table, oldest first. Undefined stands for any that cannot be read. */
   readonly batches: readonly (Batch | undefined)[];
