@@ -79,7 +79,7 @@ export interface StreamListener {
   /**
    * The stream's connection is moving to another thread, at either end. The stream keeps working.
    * A client finishes the requests in flight and continues on a new stream. A server gets this
-   * event only for a peer that does not move by itself, and may get it repeatedly. A listener
+   * event only for Ratis, which does not move by itself, and may get it repeatedly. A listener
    * that wraps another one must pass this event on, or that stream stays where it is.
    */
   onMoveRequested?(): void;

@@ -45,7 +45,7 @@ export const BULK_BYTES_PER_SECOND = 64 * 1_024;
 export interface ServerTraffic {
   /** The number of open sockets, including those whose handshake is not finished. */
   readonly sockets: number;
-  /** The connections with bulk traffic that were not asked to move yet. */
+  /** The connections with bulk traffic that can move, and were not asked to yet. */
   readonly bulk: readonly BulkConnection[];
 }
 
@@ -65,6 +65,8 @@ export interface Connection {
   readonly output: ConnectionOutput;
   readonly bulk: BulkMeter;
   greeted: boolean;
+  /** True once a call has come from Ratis, which only leaves a stream that the server ends. */
+  isRatis: boolean;
 }
 
 export interface ServerConnectionsOptions {
@@ -140,19 +142,23 @@ export class ServerConnections {
   get traffic(): ServerTraffic {
     const nowMs = this.#runtime.clock.nowMs();
     const bulk: BulkConnection[] = [];
-    for (const { http2, identity, bulk: meter } of this.#connections) {
+    for (const { http2, identity, bulk: meter, isRatis } of this.#connections) {
       const bytesPerSecond = meter.bytesPerSecond(nowMs);
       if (bytesPerSecond < BULK_BYTES_PER_SECOND || http2.hasAskedToMove) continue;
-      const costsRetry = !http2.peerMovesStreams;
-      bulk.push({ address: identity.remoteAddress, bytesPerSecond, costsRetry });
+      if (!http2.peerMovesStreams && !isRatis) continue;
+      bulk.push({ address: identity.remoteAddress, bytesPerSecond, costsRetry: isRatis });
     }
     return { sockets: this.#sockets.size, bulk };
   }
 
-  /** Asks the peer at `address` to connect again, or all peers if there is no address. */
+  /**
+   * Asks the peer at `address` to connect again, or all peers if there is no address. The streams
+   * of Ratis are ended for that. Any other peer that does not move by itself, such as Kontiki 0.4.0,
+   * keeps its open streams, because it may not retry.
+   */
   requestMove(address?: string): void {
-    for (const { http2, identity } of this.#connections) {
-      if (address === undefined || address === identity.remoteAddress) http2.requestMove();
+    for (const { http2, identity, isRatis } of this.#connections) {
+      if (address === undefined || address === identity.remoteAddress) http2.requestMove(isRatis);
     }
   }
 
@@ -233,7 +239,10 @@ export class ServerConnections {
         const what = connection.greeted ? 'HTTP/2 error' : 'peer does not speak HTTP/2';
         this.#refusals.warn(address, `${what}: ${error.message}`);
       },
-      onStream: (stream, headers) => this.#options.onStream(connection, stream, headers),
+      onStream: (stream, headers) => {
+        connection.isRatis ||= String(headers['user-agent']).includes('grpc-java');
+        this.#options.onStream(connection, stream, headers);
+      },
       onTooManyStreams: () => {
         const open = `${options.streamBudget.streamsMax} calls are open, all that the heap allows`;
         const advice = 'end the calls that are not needed, or raise --max-old-space-size';
@@ -248,6 +257,7 @@ export class ServerConnections {
       output: this.#output.connect(address),
       bulk: new BulkMeter(this.#runtime.clock.nowMs()),
       greeted: false,
+      isRatis: false,
     };
     this.#watch(socket, connection);
     if (this.#closing) http2.close();

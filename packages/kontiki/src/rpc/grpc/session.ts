@@ -148,7 +148,7 @@ export class ClientSession {
 
   /** Asks the listeners of the open streams to continue on new streams. */
   requestMove(): void {
-    this.#http2?.requestMove();
+    this.#http2?.requestMove(true);
   }
 
   endIfRevoked(current: ClientTlsContext | undefined): void {

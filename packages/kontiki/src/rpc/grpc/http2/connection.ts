@@ -182,9 +182,9 @@ export class Http2Connection implements StreamOwner, FrameHandler, StreamHolder 
 
   /**
    * Asks for the streams to continue on a new connection, and ends none of them. A server asks its
-   * client. If that client does not move by itself, the server also tells its own listeners.
+   * client. With `tellsListeners`, this end's listeners learn of the move too.
    */
-  requestMove(): void {
+  requestMove(tellsListeners: boolean): void {
     if (this.#state === 'ended' || this.#hasSentGoaway || !this.#isReady) return;
     if (this.isServer) {
       if (!this.#hasAskedToMove) {
@@ -192,8 +192,8 @@ export class Http2Connection implements StreamOwner, FrameHandler, StreamHolder 
         this.output.sendControl(frameOf(FrameType.PING, 0, 0, MOVE_PING));
       }
       this.#hasAskedToMove = true;
-      if (this.#peerMovesStreams) return;
     }
+    if (!tellsListeners) return;
     for (const stream of [...this.#streams.values()]) stream.listener?.onMoveRequested?.();
   }
 
