@@ -16,8 +16,9 @@ import type { StoreRuntime } from '../rpc/transport.js';
 import type { S3Platform } from '../s3/index.js';
 import { machineThreads } from './gateway/machine-threads.js';
 import type { ThreadPlatform } from './gateway/platform.js';
+import { Outgoing, type OutgoingOptions } from './outgoing/outgoing.js';
 import { postJson } from './post-json.js';
-import { providerIo } from './provider-io.js';
+import { providerIoOf } from './provider-io.js';
 import { refuseMinioFolders } from './startup/minio-check.js';
 
 /** Everything that a node takes from the machine it runs on. The simulator replaces all of it. */
@@ -33,6 +34,8 @@ export interface Platform extends EngineChoice, EnginePlatform {
   readonly threads?: () => ThreadPlatform | undefined;
   /** Default: Node's worker threads. */
   readonly checksums?: ChecksumPlatform;
+  /** Begins HTTP requests to other services, with the machine's authorities and proxy. */
+  readonly outgoing?: Pick<Outgoing, 'request'>;
   /** Sends an event to a webhook. */
   readonly postJson?: PostJson;
   readonly providerIo?: ProviderIo;
@@ -75,7 +78,8 @@ function reachPort({ host, port }: HostAndPort, timeoutMs: number): Promise<void
 /** A node that starts again in its process still runs the release that it has loaded. */
 let release: string | undefined;
 
-export function machinePlatform(): Platform {
+export function machinePlatform(forOutgoing?: OutgoingOptions): Platform {
+  const outgoing = new Outgoing(forOutgoing);
   release ??= installedRelease();
   const fileThreads = new FileThreads(fileThreadCount(), fileThreadWarning());
   const fileSystem = Object.assign(machineFileSystem(), { fileThreads });
@@ -89,8 +93,9 @@ export function machinePlatform(): Platform {
     checkFolders: refuseMinioFolders,
     tryPort,
     reachPort,
-    postJson,
-    providerIo,
+    outgoing,
+    postJson: (request, signal) => postJson(outgoing, request, signal),
+    providerIo: providerIoOf(outgoing),
     threads: machineThreads,
   };
 }

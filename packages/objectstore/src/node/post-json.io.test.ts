@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { messageOf } from '../model/errors.js';
+import { Outgoing } from './outgoing/outgoing.js';
 import { postJson } from './post-json.js';
 
 const UPGRADE = 'Connection: upgrade\r\nUpgrade: websocket\r\n';
@@ -34,7 +35,12 @@ test('every POST ends in time, whatever the receiver answers', async () => {
     });
     await once(server.listen(0, '127.0.0.1'), 'listening');
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-    const sent = postJson({ url, body: '{}' }, new AbortController().signal, limitMs);
+    const sent = postJson(
+      new Outgoing(),
+      { url, body: '{}' },
+      new AbortController().signal,
+      limitMs,
+    );
     const result = await sent.then(() => 'taken', messageOf);
     for (const socket of sockets) socket.destroy();
     server.close();
@@ -47,6 +53,8 @@ test('a POST under a signal that has aborted fails at once', async () => {
   const server = createServer();
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-  const sent = postJson({ url, body: '{}' }, AbortSignal.abort()).finally(() => server.close());
+  const sent = postJson(new Outgoing(), { url, body: '{}' }, AbortSignal.abort()).finally(() =>
+    server.close(),
+  );
   await assert.rejects(sent, { name: 'AbortError' });
 });

@@ -1,5 +1,5 @@
-import { request as http } from 'node:http';
 import type { PostJson } from '../om/index.js';
+import type { Outgoing } from './outgoing/outgoing.js';
 
 const TIMEOUT_MS = 10_000;
 
@@ -9,13 +9,13 @@ const TIMEOUT_MS = 10_000;
  * the body after it is broken or endless.
  */
 export async function postJson(
+  outgoing: Pick<Outgoing, 'request'>,
   { url, authorization, body }: Parameters<PostJson>[0],
   signal: AbortSignal,
   timeoutMs = TIMEOUT_MS,
 ): Promise<void> {
-  const send = /^https:/i.test(url) ? (await import('node:https')).request : http;
   const headers = { 'content-type': 'application/json', ...(authorization && { authorization }) };
-  const request = send(url, { method: 'POST', headers, signal });
+  const request = await outgoing.request(url, { method: 'POST', headers, signal });
   const timer = setTimeout(
     () => request.destroy(new Error(`no answer within ${timeoutMs} ms`)),
     timeoutMs,

@@ -2,6 +2,7 @@
 import { createReadStream } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import type { ProviderIo } from '../om/index.js';
+import type { Outgoing } from './outgoing/outgoing.js';
 
 const TIMEOUT_MS = 10_000;
 const MAX_BYTES = 1024 * 1024;
@@ -34,16 +35,12 @@ function inTime<Result>(
   });
 }
 
-export const providerIo: ProviderIo = {
+export const providerIoOf = (outgoing: Pick<Outgoing, 'request'>): ProviderIo => ({
   send: ({ url, body, ...options }, outer) =>
     inTime(outer, async (signal) => {
-      const { request } = await (url.startsWith('https:')
-        ? import('node:https')
-        : import('node:http'));
+      const request = await outgoing.request(url, { ...options, signal, isAlone: true });
       const reply = await new Promise<IncomingMessage>((resolve, reject) => {
-        request(url, { ...options, signal, agent: false }, resolve)
-          .on('error', reject)
-          .end(body);
+        request.on('response', resolve).on('error', reject).end(body);
       });
       const text = (await readAll(reply)).toString();
       const headers = { 'content-type': reply.headers['content-type'] ?? '' };
@@ -55,4 +52,4 @@ export const providerIo: ProviderIo = {
       const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)];
       return new TextDecoder(encoding).decode(bytes).replace(/\r\n?/g, '\n').trim();
     }),
-};
+});

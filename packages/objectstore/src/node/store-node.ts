@@ -84,7 +84,7 @@ const READY_TIMEOUT_MS = 2000;
 export async function startNode(given: NodeOptions): Promise<StoreNode> {
   checkNodeOptions(given);
   await untilMounted(given);
-  return await startNodeOn(machinePlatform(), given);
+  return await startNodeOn(machinePlatform({ logger: given.logger }), given);
 }
 
 interface Embedding {

@@ -79,7 +79,8 @@ async function serve(
   await withRestarts(options, async (state) => {
     const tls = renewed.cluster ?? options.tls;
     const embedding = { ...state, founding: flags.founding };
-    const node = await startNodeOn(machinePlatform(), { ...options, tls }, embedding);
+    const platform = machinePlatform({ authorities: flags.authorities, logger });
+    const node = await startNodeOn(platform, { ...options, tls }, embedding);
     running = node;
     // `stopped` has the failure of the node, and the log has those of closing it.
     const close = (): void => void node.close().catch(() => undefined);

@@ -75,7 +75,9 @@ async function serve(
   const storage = storageOf(paths, flags);
   const { directoryBuckets } = await import('./directory-buckets.js');
   const { watchDirectories } = await import('./directory-watch.js');
-  const { certificateOf, listenersOf, publicUrlOf } = await import('./server-listeners.js');
+  const { authoritiesOf, certificateOf, listenersOf, publicUrlOf } = await import(
+    './server-listeners.js'
+  );
   const { machinePlatform } = await import('../../node/platform.js');
   const { runNode } = await import('./run-node.js');
   const logger = createConsoleLogger({ level: 'warn', stream: process.stderr });
@@ -91,6 +93,7 @@ async function serve(
     ...storage,
     ...(await listenersOf(flags, process.env, machinePlatform())),
     ...certificateOf(flags, process.env, logger),
+    authorities: await authoritiesOf(flags, process.env, logger),
     allowedOrigins: listVariable('MINIO_API_CORS_ALLOW_ORIGIN') ?? ['*'],
     ...(isBrowserOff() && { console: false }),
     ...(consoleS3Url && { consoleS3Url }),

@@ -4,6 +4,8 @@ import type { Logger } from 'kontiki';
 import { badArgument } from 'kontiki/cli';
 import { join } from 'kontiki/internal';
 import { codeOf } from '../../common/files.js';
+import { messageOf } from '../../model/errors.js';
+import { certificatesIn } from '../../node/outgoing/authorities.js';
 import type { Platform } from '../../node/platform.js';
 import type { StartFlags } from './start-options.js';
 
@@ -67,18 +69,39 @@ function presenceOf(path: string): 'present' | 'absent' | 'unknown' {
   }
 }
 
+type CertsFlags = Pick<ListenerFlags, 'certsDir' | 'configDir'>;
+
+function certsFolderOf(flags: CertsFlags, env: NodeJS.ProcessEnv): string | undefined {
+  const home = env['HOME'] || env['USERPROFILE'];
+  const config = flags.configDir ?? (home && join(home, '.minio'));
+  return flags.certsDir ?? (config && join(config, 'certs'));
+}
+
+/** What MinIO trusts besides the machine's authorities: `CAs`, and its own certificate. */
+export async function authoritiesOf(
+  flags: CertsFlags,
+  env: NodeJS.ProcessEnv,
+  logger: Logger,
+): Promise<string[]> {
+  const folder = certsFolderOf(flags, env);
+  if (!folder) return [];
+  // The default folder is often in the home of another user.
+  const level = (flags.certsDir ?? flags.configDir) === undefined ? 'debug' : 'warn';
+  return await certificatesIn([join(folder, 'CAs'), join(folder, 'public.crt')], (path, error) =>
+    logger.log(level, `the authorities in ${path} are not trusted: ${messageOf(error)}`),
+  );
+}
+
 /**
  * MinIO's chart names a folder also when it has no certificate, so one without both files means
  * HTTP. If only one is missing or unreadable, the start fails when it reads them.
  */
 export function certificateOf(
-  { certsDir, configDir }: Pick<ListenerFlags, 'certsDir' | 'configDir'>,
+  { certsDir, configDir }: CertsFlags,
   env: NodeJS.ProcessEnv,
   logger: Logger,
 ): Pick<StartFlags, 'httpsCert' | 'httpsKey'> {
-  const home = env['HOME'] || env['USERPROFILE'];
-  const config = configDir ?? (home && join(home, '.minio'));
-  const folder = certsDir ?? (config && join(config, 'certs'));
+  const folder = certsFolderOf({ certsDir, configDir }, env);
   if (!folder) return {};
   const files = { httpsCert: join(folder, 'public.crt'), httpsKey: join(folder, 'private.key') };
   const found = Object.values(files).map(presenceOf);

@@ -74,6 +74,8 @@ export interface StartFlags extends TlsFiles {
   readonly json?: boolean;
   /** Variables of MinIO that the command has read itself. */
   readonly usedVariables?: readonly string[];
+  /** Certificates in PEM that outgoing calls trust, besides those of the machine. */
+  readonly authorities?: readonly string[];
   readonly founding?: Founding;
   /** Is called after each start of the node in this process. */
   onReady?(node: StoreNode, options: NodeOptions): void;
