@@ -22,7 +22,7 @@ test('an archive has more than 65,535 entries, and names what it leaves out', {
 }, async (t) => {
   const folder = await mkdtemp(`${tmpdir()}/kontiki-zip-`);
   t.after(() => rm(folder, { recursive: true }));
-  const unsafe = ['../up', '/root', 'a/./b', 'a//b', 'a/..', 'C:x', 'a\\b'];
+  const unsafe = ['../up', '/root', 'a/./b', 'a//b', 'a/..', '.. /x', 'C:x', 'a\\b'];
   const names = ['ü/..a', ...unsafe, ...Array.from({ length: 65_535 }, (_, n) => `${n}/`)];
   await writeFile(
     `${folder}/a.zip`,

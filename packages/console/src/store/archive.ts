@@ -1,6 +1,7 @@
 /** Streams objects as a ZIP file, without compression. Only its directory is held in memory. */
 import { setImmediate } from 'node:timers/promises';
 import { makeZip } from 'client-zip';
+import { folded, NameClashes } from './name-clashes.js';
 import type { ArchiveEntry } from './source.js';
 
 /** What the directory may take, and about what it takes for each entry besides its name. */
@@ -9,8 +10,8 @@ const ENTRY_BYTES = 512;
 const MAX_NAMED_PROBLEMS = 1000;
 const CHUNK_BYTES = 32 * 1024;
 const REPORT = 'KONTIKI-LEFT-OUT.txt';
-/** When it is unpacked, such a name could leave its folder or replace another file. */
-const UNSAFE_NAME = /(^|\/)\.{0,2}\/|(^|\/)\.{1,2}$|^[a-z]:|[\\\p{Cc}]/iu;
+/** When it is unpacked, such a name could leave its folder. Windows drops trailing spaces. */
+const UNSAFE_NAME = /(^|\/)(\.{1,2} *)?\/|(^|\/)\.{1,2} *$|^[a-z]:|[\\\p{Cc}]/iu;
 
 type Input = { name: string; lastModified?: Date } & (
   | { input: AsyncIterable<Uint8Array> }
@@ -25,12 +26,11 @@ async function* inputsOf(
   const lines: string[] = [];
   let problems = 0;
   let heldBytes = 0;
-  /** The files whose names begin the present one. Keys come in order. */
-  let files: string[] = [];
+  const clashes = new NameClashes();
   for await (const entry of entries) {
     const name = entry.key.slice(prefix.length);
     const isFolder = name.endsWith('/');
-    if (heldBytes > MAX_DIRECTORY_BYTES) {
+    if (heldBytes + clashes.heldBytes > MAX_DIRECTORY_BYTES) {
       lines.push(
         `${JSON.stringify(name)} and all after it: the archive is full. Download smaller folders.`,
       );
@@ -39,7 +39,7 @@ async function* inputsOf(
     if (
       'problem' in entry ||
       UNSAFE_NAME.test(name) ||
-      name === REPORT ||
+      folded(name) === folded(REPORT) ||
       (isFolder && entry.content.size > 0)
     ) {
       const why =
@@ -47,11 +47,8 @@ async function* inputsOf(
       if (problems++ < MAX_NAMED_PROBLEMS) lines.push(`${JSON.stringify(name)}: ${why}`);
       continue;
     }
-    const clash = files.find((file) => name.startsWith(`${file}/`));
-    files = [...files.filter((file) => file !== clash && name.startsWith(file)), name];
-    if (clash !== undefined && lines.length < MAX_NAMED_PROBLEMS) {
-      lines.push(`${JSON.stringify(clash)} is in here as a file and a folder. Unpack them apart.`);
-    }
+    const clash = clashes.add(name);
+    if (clash !== undefined && problems++ < MAX_NAMED_PROBLEMS) lines.push(clash);
     heldBytes += ENTRY_BYTES + Buffer.byteLength(name);
     const lastModified = new Date(entry.modifiedMs);
     const reader = isFolder ? undefined : entry.content.read()[Symbol.asyncIterator]();
@@ -66,7 +63,7 @@ async function* inputsOf(
     }
   }
   if (problems > MAX_NAMED_PROBLEMS)
-    lines.push(`${problems - MAX_NAMED_PROBLEMS} more are left out.`);
+    lines.push(`${problems - MAX_NAMED_PROBLEMS} more are left out, or may replace another.`);
   if (lines.length > 0) yield { name: REPORT, input: `${lines.join('\n')}\n` };
 }
 

@@ -45,13 +45,21 @@ export function isCorrupt(error: unknown): error is DatabaseError {
   return error instanceof DatabaseError && error.reason === 'Corrupt';
 }
 
+/** LevelDB's errors have no code of the system, but its text. */
+function remedyFor(message: string): string {
+  if (/too many open files/i.test(message)) return 'Raise the limit on open files (`ulimit -n`)';
+  if (!/no such device(?! or)/i.test(message))
+    return 'Check that its disk works and has free space';
+  return (
+    'Its file system may refuse mmap, which the database needs. Mount mergerfs with ' +
+    'cache.files=partial, and another FUSE file system without direct_io. Otherwise check the disk'
+  );
+}
+
 /** Any failure of a database's engine or files, as a DatabaseError. */
 export function unavailable(where: string, cause: unknown): DatabaseError {
   if (cause instanceof DatabaseError) return cause;
-  // LevelDB's errors have no code of the system, but this text.
-  const remedy = /too many open files/i.test(messageOf(cause))
-    ? 'Raise the limit on open files (`ulimit -n`)'
-    : 'Check that its disk works and has free space';
+  const remedy = remedyFor(messageOf(cause));
   const next = `${remedy}, then restart the node`;
   const problem = `the database ${where} failed: ${messageOf(cause)}`;
   const details = { problem, next };

@@ -4,10 +4,13 @@
  */
 import { BUILT_IN_POLICIES } from '../model/access/identities.js';
 import { parseMinioPolicy } from '../model/access/minio-policy.js';
+import { minioRoleOf } from '../model/access/providers.js';
 import { isStoreError } from '../model/errors.js';
 import { MINIO_FOLDER } from '../model/minio-volume.js';
 import type { KeyChanges } from '../rpc/api/om-api.js';
 import type { Webhook } from '../rpc/api/protection-api.js';
+import type { ArgsOf } from '../rpc/control/service.js';
+import type { OmSignIn } from '../rpc/om/sign-ins.js';
 import type { Source } from './drives/source.js';
 import {
   anyTimeOf,
@@ -40,12 +43,18 @@ export interface MinioUser extends MinioKey {
   readonly groups: readonly MinioGroup[];
 }
 
+export interface MinioAccount extends MinioKey {
+  readonly parentId: string;
+  /** Set if its user has signed in through OpenID. */
+  readonly signIn?: ArgsOf<OmSignIn, 'importSignIn'>;
+}
+
 export interface Identities {
   /** The texts by name, without the built-in ones. */
   readonly policies: ReadonlyMap<string, string>;
   readonly groups: readonly MinioGroup[];
   readonly users: readonly MinioUser[];
-  readonly accounts: readonly (MinioKey & { readonly parentId: string })[];
+  readonly accounts: readonly MinioAccount[];
   readonly webhooks: readonly Webhook[];
   readonly providers: ServerSettings['providers'];
 }
@@ -129,7 +138,8 @@ export class IdentityReader {
     return [];
   }
 
-  #isOfDisabledRoot({ id, parentId }: Identities['accounts'][number], users: readonly MinioUser[]) {
+  #isOfDisabledRoot({ id, parentId, signIn }: MinioAccount, users: readonly MinioUser[]) {
+    if (signIn !== undefined) return false;
     if (this.#server.rootAccess === 'on' || users.some((one) => one.id === parentId)) return false;
     const text = `it is not imported, because root_access is off and it belongs to ${parentId}`;
     this.#report({ kind: 'note', subject: `the service account ${id}`, text });
@@ -253,6 +263,21 @@ export class IdentityReader {
     return { ...key, groups, policyNames: await this.#attached(`users/${id}`) };
   }
 
+  /** MinIO copies the claims of a user's token into each of that user's service accounts. */
+  async #signInOf(parentId: string, claims: Fields): Promise<MinioAccount['signIn']> {
+    const role = textOf(claims['roleArn']).split('/').at(-1);
+    const audiences = [claims['aud'], claims['azp']].flat();
+    const provider = this.#server.providers.find((one) =>
+      role ? minioRoleOf(one) === role : one.claim && audiences.includes(one.clientId),
+    );
+    if (provider === undefined)
+      throw unreadable('its user is of an OpenID provider that MinIO no longer has');
+    const given = { provider: provider.name, claims };
+    if (role) return given;
+    const policyNames = await this.#attached(`sts-users/${parentId}`);
+    return policyNames.length > 0 ? { ...given, policyNames } : given;
+  }
+
   async #account(id: string, missingUsers: readonly string[]) {
     const { key, ...fields } = await this.#credentials('service-accounts', id);
     const parentId = textOf(fields['parentUser']);
@@ -262,9 +287,8 @@ export class IdentityReader {
     // Its own policy is a claim of its token.
     const [, payload = ''] = textOf(fields['sessionToken']).split('.');
     const claims = fieldsOf(parseJson(Buffer.from(payload, 'base64url')), 'its token');
-    if (claims['sub'] !== undefined && claims['iss'] !== undefined) {
-      throw unreadable('it belongs to a user of OpenID, who must sign in and create a new key');
-    }
+    const isOfProvider = claims['sub'] !== undefined && claims['iss'] !== undefined;
+    const signIn = isOfProvider && (await this.#signInOf(parentId, claims));
     const own = Buffer.from(textOf(claims['sessionPolicy']), 'base64').toString();
     if (own === '' && claims['sa-policy'] !== 'inherited-policy') {
       throw unreadable('its policy is missing');
@@ -275,6 +299,7 @@ export class IdentityReader {
     return {
       ...key,
       parentId,
+      ...(signIn && { signIn }),
       limitPolicy,
       expiresMs: Math.max(0, millisecondsOf(expiresNs)),
       name: textOf(fields['name']),

@@ -14,7 +14,7 @@ import { parseMinioPolicy } from '../model/access/minio-policy.js';
 import { matches, mayBeginWith, widened } from '../model/access/patterns.js';
 import { isStoreError } from '../model/errors.js';
 import type { Webhook } from '../rpc/api/protection-api.js';
-import type { Identities, MinioGroup, MinioKey, MinioUser } from './identities.js';
+import type { Identities, MinioAccount, MinioGroup, MinioKey, MinioUser } from './identities.js';
 import { isUnreadable, type Report, unreadable } from './report.js';
 
 export interface IdentityContext {
@@ -47,11 +47,11 @@ async function hasRecord({ om, source }: IdentityContext, subject: string): Prom
 export async function withdrawIdentities(context: IdentityContext): Promise<void> {
   const { om } = context;
   const isImported = (subject: string): Promise<boolean> => hasRecord(context, `begun: ${subject}`);
-  const keys = await allAccessKeys(om);
   // Each kind goes before those that it refers to.
   for (const { name } of (await om.call('listProviders', {})).items) {
     if (await isImported(`the provider ${name}`)) await om.call('removeProvider', { name });
   }
+  const keys = await allAccessKeys(om);
   for (const { id } of keys.filter(({ parentId }) => parentId !== undefined)) {
     if (await isImported(`the service account ${id}`)) await om.call('revokeAccessKey', { id });
   }
@@ -111,6 +111,7 @@ export class IdentityImport {
   readonly #policies = new Set<string>();
   readonly #groups = new Set<string>();
   readonly #users = new Set<string>();
+  readonly #providers = new Set<string>();
   #keys = new Map<string, StoredKey>();
 
   constructor(context: IdentityContext, found: Identities, ownBuckets: readonly string[]) {
@@ -131,8 +132,8 @@ export class IdentityImport {
       signal.throwIfAborted();
       await this.#importUser(user);
     }
-    for (const account of this.#found.accounts) await this.#importAccount(account);
     for (const provider of this.#found.providers) await this.#importProvider(provider);
+    for (const account of this.#found.accounts) await this.#importAccount(account);
   }
 
   async #importProvider(provider: Identities['providers'][number]): Promise<void> {
@@ -142,7 +143,7 @@ export class IdentityImport {
       ...BUILT_IN_POLICIES.keys(),
       ...this.#found.policies.keys(),
     ];
-    await importOnce(this.#context, `the provider ${provider.name}`, {
+    const isImported = await importOnce(this.#context, `the provider ${provider.name}`, {
       exists: items.some(({ name }) => name === provider.name),
       check: () => {
         this.#checkPolicies(names);
@@ -150,6 +151,7 @@ export class IdentityImport {
       },
       create: () => om.call('putProvider', { provider }),
     });
+    if (isImported) this.#providers.add(provider.name);
   }
 
   async #noteEarlierRun(): Promise<void> {
@@ -224,8 +226,9 @@ export class IdentityImport {
     if (isImported) this.#users.add(id);
   }
 
-  async #importAccount(account: Identities['accounts'][number]): Promise<void> {
+  async #importAccount({ signIn, ...account }: MinioAccount): Promise<void> {
     const { id, parentId, limitPolicy } = account;
+    if (signIn !== undefined) return await this.#importAccountOfProvider(account, signIn);
     await importOnce(this.#context, `the service account ${id}`, {
       exists: this.#keys.has(id),
       check: () => {
@@ -241,6 +244,30 @@ export class IdentityImport {
         this.#checkReach([limitPolicy || this.#textOf('consoleAdmin')]);
       },
       create: () => this.#createKey({ ...account, keepsFlaws: true }),
+    });
+  }
+
+  async #importAccountOfProvider(
+    account: MinioKey,
+    signIn: NonNullable<MinioAccount['signIn']>,
+  ): Promise<void> {
+    const { om, report } = this.#context;
+    const subject = `the service account ${account.id}`;
+    await importOnce(this.#context, subject, {
+      exists: this.#keys.has(account.id),
+      check: () => {
+        if (this.#providers.has(signIn.provider)) return;
+        throw unreadable(`the provider ${signIn.provider} of its user was left out`);
+      },
+      create: async () => {
+        const user = await om.call('importSignIn', signIn).catch((error) => {
+          if (!isStoreError(error, 'AccessDenied')) throw error;
+          throw unreadable(`its user must sign in and create a new key: ${error.message}`);
+        });
+        await this.#createKey({ ...account, parentId: user.id, keepsFlaws: true });
+        const text = `it pauses when ${user.id} has not signed in for 30 days (om.signInKeysMs)`;
+        report({ kind: 'note', subject, text });
+      },
     });
   }
 

@@ -245,3 +245,34 @@ test('a stored provider is imported with its ARN, unless a policy is left out', 
     (await store.client.admin.status()).findings.some(({ code }) => code === 'ProviderUnsafe'),
   );
 });
+
+test("the key of an OpenID user keeps its secret, and the user's latest policies", async (t) => {
+  const account = (id, claims) => {
+    const all = { iss: 'i', aud: 'app', sub: 'one', 'sa-policy': 'inherited-policy', ...claims };
+    const sessionToken = `x.${Buffer.from(JSON.stringify(all)).toString('base64url')}.x`;
+    const credentials = { secretKey: 'a-secret-key', parentUser: `of-${all.sub}`, sessionToken };
+    return { [`config/iam/service-accounts/${id}/identity.json`]: { credentials } };
+  };
+  const identity_openid = { config_url: 'http://127.0.0.1:9/config', client_id: 'app' };
+  const files = {
+    ...storedSettings({ identity_openid }),
+    'config/iam/policydb/sts-users/of-one.json': { policy: 'readonly' },
+    ...account('first', { policy: 'consoleAdmin' }),
+    ...account('other-groups', { policy: 'readonly', groups: ['x'] }),
+    ...account('other-provider', { aud: 'gone', policy: 'readonly' }),
+    ...account('second', { sub: 'two', policy: 'readwrite' }),
+    ...account('without-policy', { sub: 'three' }),
+  };
+  await using store = await startObjectStore();
+  assert.deepEqual(
+    (await runImport(store, minioWith(t, files))).leftOut.sort(),
+    ['other-groups', 'other-provider', 'without-policy'].map((id) => `the service account ${id}`),
+  );
+  const rightsOf = async (accessKeyId) => {
+    const args = { volume: 's3v', accessKeyId, knownLevel: 4 };
+    const { accessKey } = await store.client.admin.cluster.om.call('lookup', args);
+    return [accessKey.user, accessKey.secret, ...accessKey.attached.map(({ name }) => name)];
+  };
+  assert.deepEqual(await rightsOf('first'), ['oidc:default:one', 'a-secret-key', 'readonly']);
+  assert.deepEqual(await rightsOf('second'), ['oidc:default:two', 'a-secret-key', 'readwrite']);
+});

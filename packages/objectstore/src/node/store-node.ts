@@ -6,6 +6,7 @@ import {
   type RaftServer,
   type TlsOptions,
 } from 'kontiki';
+import type { ClusterClient } from '../client/cluster-client.js';
 import { DEFAULT_USER, ObjectStore } from '../client/object-store.js';
 import { transferSettingsOf } from '../client/settings.js';
 import { logEvent } from '../common/log-events.js';
@@ -93,6 +94,8 @@ interface Embedding {
   readonly formerId?: string | undefined;
   /** Copies of its directory may run beside it, as separate stores. */
   readonly mayBeCopy?: boolean;
+  /** Is called once the store has what the options declare, and before users are served. */
+  readonly prepareStore?: ((om: ClusterClient['om']) => Promise<void>) | undefined;
   /** Is called once the directory is known to be a node's, and before the roles start. */
   readonly prepareDirectory?: ((directory: NodeDirectory) => Promise<void>) | undefined;
 }
@@ -211,7 +214,7 @@ async function start(
   platform: Platform,
   options: NodeOptions,
   life: NodeLife,
-  { mayBeCopy = false, formerId, founding, prepareDirectory }: Embedding,
+  { mayBeCopy = false, formerId, founding, prepareDirectory, prepareStore }: Embedding,
   damage: unknown,
 ): Promise<StoreNode> {
   const { resources, logger } = life;
@@ -241,6 +244,7 @@ async function start(
   const store = new ObjectStore(client, DEFAULT_USER, () => Promise.resolve());
   const setUp = { client, runtime, logger, signal };
   const accessKey = await setUpContent(setUp, store, options);
+  await prepareStore?.(client.om);
   await core.learnLevel();
   const { frontEnds, web } = early ?? (await listen());
   const shortage = platform.fileSystem.fileThreads?.shortage;

@@ -78,9 +78,17 @@ async function serve(
   };
   await withRestarts(options, async (state) => {
     const tls = renewed.cluster ?? options.tls;
-    const embedding = { ...state, founding: flags.founding };
     const platform = machinePlatform({ authorities: flags.authorities, logger });
-    const node = await startNodeOn(platform, { ...options, tls }, embedding);
+    const node = await startNodeOn(
+      platform,
+      { ...options, tls },
+      {
+        ...state,
+        founding: flags.founding,
+        prepareStore: (om) =>
+          reviewStoredProviders(om, options.declarations?.providers ?? [], logger),
+      },
+    );
     running = node;
     // `stopped` has the failure of the node, and the log has those of closing it.
     const close = (): void => void node.close().catch(() => undefined);
@@ -92,11 +100,6 @@ async function serve(
         logger.log('warn', `the node serves again at ${node.s3Endpoint ?? node.address}`);
       } else {
         watchFiles(renew, flags, logger);
-        void reviewStoredProviders(
-          node.client.admin.cluster.om,
-          options.declarations?.providers ?? [],
-          logger,
-        );
         tuneServerProcess();
         if (options.disks?.length) watchMainThread(logger);
         if (flags.json) printJson<'start, server'>(readyLine(node, options));

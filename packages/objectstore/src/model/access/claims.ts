@@ -78,15 +78,32 @@ export function unmetRequirement(provider: Provider, claims: TokenClaims): strin
 
 const sortedSet = (texts: readonly string[]): string[] => [...new Set(texts)].sort();
 
-/** The names in the provider's policy claim, whether or not the store has such policies. */
-export function claimedPolicies({ claim, origin }: Provider, claims: TokenClaims): string[] {
-  const listed = claim === undefined ? [] : valuesOfClaim(claims, claim);
-  // The name of a group may have a comma. For MinIO's settings, any part could hold a Deny.
-  const splits = origin !== undefined || !Array.isArray(find(claims, claim ?? ''));
-  const names = listed
-    .flatMap((text) => (splits ? text.split(',') : text))
-    .map((one) => withoutSlash(one.trim()));
-  return sortedSet(names.filter(Boolean));
+const partsOf = (text: string): string[] =>
+  text
+    .split(',')
+    .map((one) => withoutSlash(one.trim()))
+    .filter(Boolean);
+
+/**
+ * The names in the provider's policy claim, whether or not the store has such policies. One text
+ * is split at its commas. An item of a list stays whole, since the name of a group may have a
+ * comma. MinIO splits items too, so with its settings an item is split if each part is a policy.
+ * `unsplit` has the policies that MinIO would find in the other items.
+ */
+export function claimedPolicies(
+  { claim, origin }: Provider,
+  claims: TokenClaims,
+  isPolicy: (name: string) => boolean,
+): { names: string[]; unsplit: string[] } {
+  const isList = Array.isArray(find(claims, claim ?? ''));
+  const unsplit: string[] = [];
+  const names = (claim === undefined ? [] : valuesOfClaim(claims, claim)).flatMap((text) => {
+    const parts = partsOf(text);
+    if (!isList || (origin && parts.every(isPolicy))) return parts;
+    if (origin) unsplit.push(...parts.filter(isPolicy));
+    return withoutSlash(text.trim()) || [];
+  });
+  return { names: sortedSet(names), unsplit: unsplit.filter((name) => !names.includes(name)) };
 }
 
 /**

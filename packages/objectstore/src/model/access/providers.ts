@@ -32,8 +32,10 @@ export interface Provider {
   readonly issuer?: string | undefined;
   /** The certificates to trust for it. Each member of the OM needs this file and the next two. */
   readonly caFile?: string | undefined;
-  /** A token with which the discovery document and the keys are fetched. */
+  /** A token for the fetches from `configUrl`'s origin, and from `jwksUrl`. */
   readonly bearerFile?: string | undefined;
+  /** The URL of its public keys, in place of the one that the discovery document names. */
+  readonly jwksUrl?: string | undefined;
   /** Its public keys, in place of those that the discovery document names. */
   readonly jwksFile?: string | undefined;
   /** Set if it comes from MinIO's settings, which cannot express `require`. @internal */
@@ -96,6 +98,7 @@ export const PROVIDER_FIELDS = {
   caFile: v.optional(filled),
   bearerFile: v.optional(filled),
   jwksFile: v.optional(filled),
+  jwksUrl: v.optional(url),
   origin: v.optional(v.picklist(['variables', 'import'])),
 };
 
@@ -104,11 +107,18 @@ export function flawOfProvider(provider: Provider): string | undefined {
   const { configUrl, issuer, jwksFile, claim, policies, origin } = provider;
   if (configUrl === undefined && !(issuer && jwksFile))
     return 'give its configUrl, or its issuer and a jwksFile';
+  if (jwksFile && provider.jwksUrl) return 'give either a jwksFile or a jwksUrl';
   if ((claim === undefined) === (policies === undefined)) {
     return 'give either the `claim` that names the policies, or fixed `policies`';
   }
   if (policies === undefined || provider.require !== undefined || origin) return undefined;
   return 'everyone who gets a token from it would have these policies. Say whom with `require`';
+}
+
+/** A declared role is for programs, unless it has a field that only the console's sign-in uses. */
+export function isForPeople(provider: Provider, hasSecret: boolean): boolean {
+  const { origin, claim, displayName, scopes, redirectUri } = provider;
+  return hasSecret || (origin ?? claim ?? displayName ?? scopes ?? redirectUri) !== undefined;
 }
 
 export const maxSecondsOf = ({ maxSeconds }: Provider): number =>

@@ -66,7 +66,7 @@ export function putProviderCommand(
   random: Random,
 ): PreparedCommand<'putProvider', string> {
   return {
-    since: SIGN_IN_LEVEL,
+    since: ({ provider }) => (provider.jwksUrl === undefined ? SIGN_IN_LEVEL : 5),
     parse: fields({ provider: v.object(PROVIDER_FIELDS) }),
     prepare({ provider }) {
       const flaw = flawOfProvider(provider);

@@ -45,3 +45,27 @@ test('a provider with TLS cannot name keys without', async () => {
     [undefined, 'http://p.example/keys: it is no https: URL'],
   );
 });
+
+test('the token of bearerFile goes only to the origins that the settings name', async () => {
+  const fetchesOf = async (more, ownStatus) => {
+    const seen = [];
+    const send = ({ url, headers }) => {
+      seen.push(`${url} ${headers.authorization}`);
+      const status = url === 'https://p.example/keys' ? ownStatus : 200;
+      return Response.json(
+        { issuer: 'i', jwks_uri: 'https://q.example/keys', keys: [] },
+        { status },
+      );
+    };
+    const provider = { name: 'p', configUrl: 'https://p.example/c', bearerFile: 'f', ...more };
+    const io = { send, readFile: () => 't' };
+    await new ProviderLink(provider, { io, clock: { nowMs: () => 0 } }).discover();
+    return seen.slice(1);
+  };
+  const own = 'https://p.example/keys Bearer t';
+  assert.deepEqual(await fetchesOf({}, 200), [own]);
+  assert.deepEqual(await fetchesOf({}, 404), [own, 'https://q.example/keys undefined']);
+  assert.deepEqual(await fetchesOf({ jwksUrl: 'https://r.example/k' }), [
+    'https://r.example/k Bearer t',
+  ]);
+});

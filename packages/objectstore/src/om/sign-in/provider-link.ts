@@ -35,6 +35,8 @@ function parseObject(text: string): ServerMetadata & { keys: [] } {
   }
 }
 
+const keysIn = (text: string): JWTVerifyGetKey => createLocalJWKSet(parseObject(text));
+
 export class ProviderLink {
   readonly provider: Provider;
   readonly #deps: LinkDependencies;
@@ -108,22 +110,24 @@ export class ProviderLink {
 
   async #load(): Promise<void> {
     const { io, clock, signal } = this.#deps;
-    const { configUrl, jwksFile, issuer } = this.provider;
+    const { configUrl, jwksFile, jwksUrl, issuer } = this.provider;
     let source = configUrl;
     try {
       const metadata = {
         ...parseObject(configUrl ? await this.#get(configUrl) : '{}'),
         ...(issuer && { issuer }),
       };
-      const keysAt = jwksFile ?? metadata.jwks_uri;
+      const keysAt = jwksFile ?? jwksUrl ?? metadata.jwks_uri;
       if (!metadata.issuer || typeof metadata.issuer !== 'string' || typeof keysAt !== 'string') {
         throw new Error('it has no issuer and jwks_uri');
       }
       source = keysAt;
-      const text = await (jwksFile ? io.readFile(jwksFile, signal) : this.#get(keysAt));
+      const keys = jwksFile
+        ? keysIn(await io.readFile(jwksFile, signal))
+        : await this.#fetchKeys(keysAt);
       this.#discovered = {
         metadata,
-        keys: createLocalJWKSet(parseObject(text)),
+        keys,
         fetchedMs: clock.nowMs(),
       };
       this.#failure = undefined;
@@ -135,12 +139,32 @@ export class ProviderLink {
     }
   }
 
-  async #get(url: string): Promise<string> {
+  /**
+   * The bearer token goes to no origin that only the discovery document names. Kubernetes names
+   * one for its keys, and also serves them under the same path at the document's own origin.
+   */
+  async #fetchKeys(url: string): Promise<JWTVerifyGetKey> {
+    const { configUrl = url, jwksUrl, bearerFile } = this.provider;
+    const [{ origin }, named] = [new URL(configUrl), new URL(url)];
+    if (!bearerFile || jwksUrl || named.origin === origin) return keysIn(await this.#get(url));
+    try {
+      return keysIn(await this.#get(origin + named.pathname + named.search));
+    } catch {
+      const text = await this.#get(url, false).catch((cause) => {
+        const next = "bearerFile's token goes there only if you name that URL as jwksUrl";
+        throw new Error(`${messageOf(cause)} (${next})`, { cause });
+      });
+      return keysIn(text);
+    }
+  }
+
+  async #get(url: string, sendsBearer = true): Promise<string> {
     const { io, signal } = this.#deps;
     const { bearerFile } = this.provider;
-    const bearer = bearerFile && {
-      authorization: `Bearer ${await io.readFile(bearerFile, signal)}`,
-    };
+    const bearer = sendsBearer &&
+      bearerFile && {
+        authorization: `Bearer ${await io.readFile(bearerFile, signal)}`,
+      };
     const reply = await this.send({
       url,
       method: 'GET',

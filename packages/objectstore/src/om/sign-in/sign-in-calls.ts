@@ -17,6 +17,11 @@ const PARSERS: Readonly<Record<keyof OmSignIn, (args: unknown) => never>> = {
   listProviders: fields({}),
   explainToken: fields(token),
   signInWithToken: fields({ ...token, seconds: v.optional(count) }),
+  importSignIn: fields({
+    provider: name,
+    claims: v.looseObject({ iss: name, sub: v.pipe(v.string(), v.minLength(1)) }),
+    policyNames: v.optional(v.array(name)),
+  }),
   beginSignIn: fields({ provider: name, redirectUri: name }),
   finishSignIn: fields({ sealed: name, query: v.string() }),
 };

@@ -6,7 +6,6 @@
 import type { Runtime } from 'kontiki';
 import { within } from '../../common/time.js';
 import {
-  claimedPolicies,
   displayNameOf,
   hasUnverifiedEmail,
   policyClaims,
@@ -15,11 +14,13 @@ import {
 } from '../../model/access/claims.js';
 import {
   CONSOLE_SESSION_SECONDS,
+  isForPeople,
   MAX_TOKEN_BYTES,
   MIN_SESSION_SECONDS,
   maxSecondsOf,
   type Provider,
   roleOf,
+  userOfSubject,
 } from '../../model/access/providers.js';
 import { isStoreError, type StoreError } from '../../model/errors.js';
 import type { ArgsOf, ServiceClient } from '../../rpc/control/service.js';
@@ -41,7 +42,10 @@ import {
   admitSignIn,
   allProviders,
   expiredUsers,
+  hasNoPlace,
+  NO_PLACE,
   obstacleOf,
+  policiesInClaim,
   refusal,
   requireProvider,
 } from '../state/sign-ins.js';
@@ -88,9 +92,8 @@ interface Linked {
 
 const instantOf = (ms: number): number => Math.max(0, Math.min(Math.floor(ms), 8.64e15));
 
-function noPolicy(provider: Provider, claims: Verified): StoreError {
+function noPolicy(provider: Provider, claims: Verified, names: readonly string[]): StoreError {
   const claim = `claim ${quoted(provider.claim ?? '')}`;
-  const names = claimedPolicies(provider, claims);
   const message =
     names.length > 0
       ? `The ${claim} has ${quoted(names.join(', '))}, and no policy has such a name. Create one.`
@@ -124,7 +127,7 @@ export class SignInService {
     const all = await this.#all();
     await within(runtime, LIST_WAIT_MS, Promise.all(all.map(({ link }) => link.refreshIfDue())));
     const items = all.map(({ row, link: { cached, failure } }): ProviderStatus => {
-      const { clientSecret: _, ...provider } = row.provider;
+      const { clientSecret, ...provider } = row.provider;
       const outage = {
         what: `The keys of the provider ${provider.name} cannot be fetched from ${failure}`,
         next: 'Start the provider, or correct its settings. The store tries again every 30 seconds',
@@ -134,12 +137,17 @@ export class SignInService {
         roleArn: `arn:${provider.origin ? 'minio' : 'aws'}:iam:::role/${roleOf(provider)}`,
         hasLogin:
           !row.isOff &&
+          isForPeople(provider, !!(clientSecret ?? row.sealedSecret)) &&
           (cached ? 'authorization_endpoint' in cached.metadata : !!provider.configUrl),
         presentIssuer: cached?.metadata.issuer,
         problem:
           failure && !row.isOff
             ? outage
-            : work.read((reader) => obstacleOf(reader, row, cached?.metadata.issuer)),
+            : work.read(
+                (reader) =>
+                  obstacleOf(reader, row, cached?.metadata.issuer) ??
+                  (hasNoPlace(reader) ? NO_PLACE : undefined),
+              ),
       };
     });
     return { items };
@@ -157,7 +165,7 @@ export class SignInService {
       const { id, policyNames } = this.#admit(signIn);
       passed(`The user is ${id}`);
       if (hasUnverifiedEmail(signIn.claims)) passed('Its unverified email address is ignored');
-      if (policyNames.length === 0) throw noPolicy(linked.row.provider, claims);
+      if (policyNames.length === 0) throw noPolicy(linked.row.provider, claims, signIn.claimed);
       this.#checkEnforceable(signIn, policyNames);
       const unknown = signIn.claimed.filter((name) => !policyNames.includes(name));
       if (unknown.length > 0)
@@ -178,6 +186,24 @@ export class SignInService {
       'ValidationError',
       `DurationSeconds must be from ${MIN_SESSION_SECONDS} to ${most}, the provider's maxSeconds.`,
     );
+  }
+
+  async importSignIn(args: ArgsOf<OmSignIn, 'importSignIn'>): Promise<{ id: string }> {
+    const { row } = this.#flowOf(args.provider);
+    const claims = { ...args.claims, iat: 0, exp: 0 } as Verified;
+    const unmet = unmetRequirement(row.provider, claims);
+    if (unmet !== undefined)
+      throw refusal('AccessDenied', `the provider does not admit its claim ${quoted(unmet)}`);
+    const ofToken = this.#signInOf(row, claims, DEFAULT_SECONDS);
+    const signIn = { ...ofToken, claimed: args.policyNames ?? ofToken.claimed };
+    const id = userOfSubject(row.provider.name, claims.sub);
+    // What the provider has said since is newer than what MinIO had stored.
+    if (this.#deps.work.read((rows) => rows.get(ACCESS_KEYS, id))?.signIn?.issuedMs) return { id };
+    const { policyNames } = this.#admit(signIn);
+    if (policyNames.length === 0) throw refusal('AccessDenied', 'its user has no policy');
+    this.#checkEnforceable(signIn, policyNames);
+    await this.#deps.om.call('recordSignIn', signIn);
+    return { id };
   }
 
   async beginSignIn(
@@ -269,7 +295,7 @@ export class SignInService {
     const { work, runtime } = this.#deps;
     const stated = {
       claims: policyClaims(provider, token),
-      claimed: claimedPolicies(provider, token),
+      claimed: work.read((reader) => policiesInClaim(reader, provider, token)),
     };
     if (Object.values(stated).some((one) => JSON.stringify(one).length > MAX_TOKEN_BYTES)) {
       throw refusal('InvalidIdentityToken', 'The claims have more than 64 KiB. Send fewer groups.');
@@ -292,7 +318,8 @@ export class SignInService {
   #admit(signIn: SignIn): Admission {
     const admission = this.#deps.work.read((reader) => admitSignIn(reader, signIn));
     checkKeepsStored(signIn.claims, admission.known?.claims);
-    return admission;
+    if (admission.known || !this.#deps.work.read(hasNoPlace)) return admission;
+    throw refusal('AccessDenied', `${NO_PLACE.what}. Ask the store's administrator.`);
   }
 
   #checkEnforceable({ claims }: SignIn, names: readonly string[] = []): void {
@@ -312,7 +339,7 @@ export class SignInService {
     // A refusal leaves no log entry either.
     const { id, known, policyNames } = this.#admit(signIn);
     const { serial } = known || policyNames.length > 0 ? await om.call('recordSignIn', signIn) : {};
-    if (serial === undefined) throw noPolicy(linked.row.provider, claims);
+    if (serial === undefined) throw noPolicy(linked.row.provider, claims, signIn.claimed);
     const row = work.read((rows) => rows.get(ACCESS_KEYS, id));
     if (row?.serial !== serial)
       throw refusal(

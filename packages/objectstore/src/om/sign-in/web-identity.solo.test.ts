@@ -287,6 +287,33 @@ test('a comma in the name of a group names no policy', async () => {
   );
 });
 
+test("with MinIO's settings, an item is split only if each part is a policy", async () => {
+  const limit = JSON.parse(keyPolicy({ Effect: 'Deny', Action: 's3:*', Resource: `${ARN}x/*` }));
+  await admin.declare({ users: [], policies: { 'not-x': limit } });
+  await declare({ name: 'commas', claim: 'groups', origin: 'import' });
+  const explain = async (...groups) =>
+    om.call('explainToken', { token: await idp.sign({ sub: 'c', groups }), roleArn: 'commas' });
+  assert.deepEqual((await explain('readonly, not-x')).policyNames, ['not-x', 'readonly']);
+  assert.deepEqual((await explain('team:x,consoleAdmin', 'readonly')).policyNames, ['readonly']);
+  assert.match((await explain('gone,not-x', 'readonly')).checks.at(-1), /"not-x" would be lost/);
+  await om.call('removeProvider', { name: 'commas' });
+});
+
+test('a role has a button only with a field that is for the console', async () => {
+  const role = { name: 'job', policies: ['readonly'], require: { sub: 'x' } };
+  const hasLogin = async (more) => {
+    await declare({ ...role, clientSecret: undefined, ...more });
+    return (await om.call('listProviders', {})).items.find(({ name }) => name === 'job').hasLogin;
+  };
+  const found = [
+    await hasLogin(),
+    await hasLogin({ displayName: 'Staff' }),
+    await hasLogin(CLIENT),
+  ];
+  assert.deepEqual(found, [false, true, true]);
+  await om.call('removeProvider', { name: 'job' });
+});
+
 test("MinIO's switch ends sessions and sign-ins, and keeps the keys", async (t) => {
   await declare({ name: 'moved', claim: 'groups', origin: 'import' });
   const signIn = () => assume({ sub: 'one', groups: 'readwrite' }, 'moved');

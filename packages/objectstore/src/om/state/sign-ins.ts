@@ -2,11 +2,13 @@
 import { hash } from 'node:crypto';
 import { textKey } from '../../db/keys.js';
 import type { Reader } from '../../db/types.js';
+import { claimedPolicies, type TokenClaims } from '../../model/access/claims.js';
 import { MAX_ATTACHED_POLICIES } from '../../model/access/identities.js';
-import { userOfSubject } from '../../model/access/providers.js';
+import { parseMinioPolicy } from '../../model/access/minio-policy.js';
+import { type Provider, userOfSubject } from '../../model/access/providers.js';
 import { StoreError } from '../../model/errors.js';
 import type { SignIn } from '../../rpc/om/sign-ins.js';
-import { allKeys, findPolicy } from './identities.js';
+import { allKeys, findPolicy, requirePolicy } from './identities.js';
 import { MAX_NAMED, quoted } from './limits.js';
 import {
   ACCESS_KEYS,
@@ -79,6 +81,31 @@ export function obstacleOf(
     what: `The provider ${name} names the missing policy ${quoted(missing)}`,
     next: 'Create that policy',
   };
+}
+
+export const NO_PLACE = {
+  what: `No new user can sign in, because ${MAX_NAMED['signed-in users']} users are signed in`,
+  next:
+    'A user counts until its last session ends, and while it has keys or is disabled. ' +
+    'Revoke unused keys, or lower `maxSeconds`',
+};
+
+export const hasNoPlace = (reader: Reader): boolean =>
+  (reader.get(NAMED_COUNTS, 'signed-in users') ?? 0) >= MAX_NAMED['signed-in users'];
+
+/** The names in a token's policy claim. Throws if a `Deny` that held at MinIO would lapse. */
+export function policiesInClaim(reader: Reader, provider: Provider, claims: TokenClaims): string[] {
+  const { names, unsplit } = claimedPolicies(provider, claims, (one) => !!findPolicy(reader, one));
+  const limit = unsplit.find((name) => {
+    const { statements, admin } = parseMinioPolicy(requirePolicy(reader, name).text);
+    return [...statements, ...admin].some(({ isDeny }) => isDeny);
+  });
+  if (limit === undefined) return names;
+  const what = 'An item of the policy claim has commas, and only some of its parts name policies';
+  throw refusal(
+    'AccessDenied',
+    `${what}. The Deny of ${quoted(limit)} would be lost. Send each policy as an item of its own.`,
+  );
 }
 
 export interface Admission {

@@ -88,6 +88,13 @@ export interface OmSignIn {
   /** It stores nothing. */
   explainToken(args: GivenToken): TokenReport;
   signInWithToken(args: GivenToken & { seconds?: number | undefined }): SignedIn;
+  /** Records the user of a service account from MinIO, by the claims that MinIO had verified. */
+  importSignIn(args: {
+    provider: string;
+    claims: Readonly<Record<string, unknown>>;
+    /** Those of the user's latest sign-in at MinIO. Default: those that `claims` names. */
+    policyNames?: readonly string[] | undefined;
+  }): { id: string };
   /** The browser goes to `url`, and returns `sealed` with the reply of the provider. */
   beginSignIn(args: { provider: string; redirectUri: string }): { url: string; sealed: string };
   finishSignIn(args: { sealed: string; query: string }): SignedIn;
