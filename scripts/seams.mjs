@@ -29,7 +29,7 @@ const EXEMPT = [
   /^(cli|testing|ozone|console|minio)\//,
   /^common\/release\.ts$/,
   /^node\/(platform|embedded|front-ends\/(monitoring|waiting-probes))\.ts$/,
-  /^node\/(ports|post-json|provider-io|outgoing\/(outgoing|authorities))\.ts$/,
+  /^node\/(ports|audit\/sinks|post-json|provider-io|outgoing\/(outgoing|authorities))\.ts$/,
   /^node\/startup\/(folder-looks|mounts|mount-notes)\.ts$/,
   /^node\/gateway\/(machine-threads|thread-main)\.ts$/,
   /^datanode\/threads\/(machine-checksums|checksum-main)\.ts$/,

@@ -3,6 +3,7 @@
  *
  * @module kontiki-console
  */
+export type { AuditEntry, AuditListing, AuditQuestion } from './api/audit.js';
 export type { Finding, LoginProvider, Permissions } from './api/common.js';
 export type { BatchRequest, BatchResult, ObjectChange, Selection } from './api/objects.js';
 export type {
@@ -80,6 +81,7 @@ export type {
 export type { Connection } from './server/call.js';
 export type { RunningConsole } from './server/listen.js';
 export { type RaftConsole, startRaftConsole, startStoreConsole } from './start.js';
+export type { ServedRequest } from './store/served.js';
 export type {
   ArchiveEntry,
   Credentials,

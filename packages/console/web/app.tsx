@@ -12,6 +12,7 @@ import { TimelinePage } from './raft/timeline.js';
 import { link, type May, type PageProps, route } from './router.js';
 import { finishSignIn, isSigningIn } from './sign-in.js';
 import { useShared } from './state.js';
+import { AuditPage } from './store/audit.js';
 import { BucketsPage } from './store/buckets.js';
 import { NodesPage } from './store/nodes.js';
 import { BatchTray } from './store/objects/batches.js';
@@ -62,6 +63,12 @@ const SECTIONS: Record<ConsoleInfo['kind'], readonly Section[]> = {
       icon: 'sliders',
       isOffered: seesCluster,
       pages: { operations: OperationsPage },
+    },
+    {
+      label: 'Audit log',
+      icon: 'clock',
+      isOffered: ({ permissions }) => permissions.manageKeys,
+      pages: { audit: AuditPage },
     },
     {
       label: 'Users',

@@ -10,6 +10,11 @@ const calendar = new Intl.DateTimeFormat(undefined, {
   timeStyle: 'short',
   hourCycle: 'h23',
 });
+const exact = new Intl.DateTimeFormat(undefined, {
+  dateStyle: 'medium',
+  timeStyle: 'medium',
+  hourCycle: 'h23',
+});
 const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
 
 const orNone = (format: (value: number) => string) => (value: Maybe) =>
@@ -20,6 +25,7 @@ export const decimal = orNone((value) => (value < 1000 ? brief : whole).format(v
 export const milliseconds = orNone((value) => `${decimal(value)} ms`);
 export const time = orNone(clock.format);
 export const date = orNone(calendar.format);
+export const instant = orNone(exact.format);
 
 export const bytes = orNone((value) => {
   const power = Math.min(UNITS.length - 1, Math.floor(Math.log2(Math.max(1, value)) / 10));

@@ -10,6 +10,7 @@ export type { DeclaredGroup, DeclaredUser } from './client/access/declared-users
 export type { DeclaredWebhook } from './client/access/declared-webhooks.js';
 export type { AccessExplanation, AccessQuestion } from './client/access/explain.js';
 export { type AccessKeyInfo, type AccessKeyOptions, ClusterAdmin } from './client/admin/admin.js';
+export type { AuditReport, AuditSearchOptions } from './client/admin/audit.js';
 export type { DiskBackupReport } from './client/admin/backup.js';
 export type { NodeScrub, ScrubOptions, ScrubReport } from './client/admin/scrub.js';
 export type { ByteSource } from './client/data/data-access.js';
@@ -46,6 +47,14 @@ export type { DatanodeSettings } from './datanode/index.js';
 export type { AccessKey } from './model/access/access-key.js';
 export type { Group, NamedPolicy } from './model/access/identities.js';
 export type { Provider } from './model/access/providers.js';
+export type {
+  AuditedCall,
+  AuditedObject,
+  AuditKind,
+  AuditRecord,
+  AuditWay,
+} from './model/audit.js';
+export type { AuditQuery } from './model/audit-query.js';
 export type { BlockId, BlockRef, NodeRef, Pipeline } from './model/blocks.js';
 export { type ErrorDetails, isStoreError, type Reason, StoreError } from './model/errors.js';
 export type { BucketEvent, EventName } from './model/events.js';
@@ -84,6 +93,7 @@ export type {
   SnapshotSchedule,
 } from './model/snapshots.js';
 export type { TaskName, TaskStatus } from './model/tasks.js';
+export type { AuditOptions, AuditWebhook } from './node/config/audit-options.js';
 export type {
   ConsoleOptions,
   HttpsOptions,

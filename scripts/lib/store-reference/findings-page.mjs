@@ -32,6 +32,7 @@ const GUIDES = {
   encryption: '[Encryption](protection.md#encryption-at-rest)',
   access: '[Access](access.md)',
   events: '[Events](events.md)',
+  'audit-log': '[The audit log](audit-log.md)',
   'single-sign-on': '[Single sign-on](single-sign-on.md)',
   'import-minio': "[Importing MinIO's drives](import-minio.md)",
 };

@@ -17,6 +17,7 @@ const TITLES = {
   datanode: 'Datanode',
   task: 'Background work',
   ozone: 'Ozone',
+  audit: 'The audit log',
 };
 
 const INTRODUCTION = `Each node serves these paths on its \`--metrics-port\`, without

@@ -2,12 +2,22 @@ import { readFile } from 'node:fs/promises';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type Logger, NULL_LOGGER } from 'kontiki';
 import type { ConsoleInfo, ErrorReply, SessionInfo } from '../api/common.js';
-import { ConsoleError, messageOf } from '../errors.js';
+import { ConfirmationRequired, ConsoleError, messageOf } from '../errors.js';
 import type { ServingOptions } from '../options.js';
 import { Call } from './call.js';
 import { checkChange, checkHost, checkOrigin, SECURITY_HEADERS } from './guards.js';
 import type { RequestHandler } from './listen.js';
 import { ExpiringMap } from './tokens.js';
+
+/** How a request has ended. */
+export interface Outcome {
+  readonly status: number;
+  readonly error: string | undefined;
+  readonly durationMs: number;
+}
+
+/** The status of a request whose client has left too early, as nginx writes it. */
+const CLIENT_CLOSED = 499;
 
 /** What differs between the console of a Raft cluster and that of a store. */
 export interface Backend<Session> {
@@ -17,6 +27,8 @@ export interface Backend<Session> {
   /** The session of a bearer token that no login has issued. */
   sessionOf?(bearer: string, call: Call): Session | undefined | Promise<Session | undefined>;
   logOut?(session: Session, call: Call): Promise<void>;
+  /** Is called at the end of every request. */
+  served?(call: Call, outcome: Outcome): void;
   describe(session: Session, call: Call): Promise<SessionInfo>;
   /** By method and path. The result is sent as JSON. `LoginRequired` ends the session. */
   readonly routes: Readonly<Record<string, (call: Call, session: Session) => unknown>>;
@@ -40,6 +52,17 @@ const ASSETS = new Map([
   ['/icon.svg', ['icon.svg', 'image/svg+xml']],
 ] as const) as ReadonlyMap<string, readonly [file: string, type: string]>;
 
+function failureOf(call: Call, thrown: unknown): Pick<Outcome, 'status' | 'error'> {
+  if (thrown instanceof ConsoleError) {
+    const error = thrown instanceof ConfirmationRequired ? 'ConfirmationRequired' : thrown.reason;
+    return { status: thrown.status, error };
+  }
+  const hasLeft = call.signal.aborted || call.request.errored;
+  return hasLeft
+    ? { status: CLIENT_CLOSED, error: 'ClientClosed' }
+    : { status: 500, error: 'Internal' };
+}
+
 /**
  * Guards, logins and routing. A session is a bearer token and no cookie: browsers send cookies to
  * every port of a host, including one that serves uploaded files.
@@ -60,11 +83,16 @@ export class App<Session> implements RequestHandler {
   async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const call = new Call(request, response);
     for (const [name, value] of Object.entries(SECURITY_HEADERS)) response.setHeader(name, value);
+    const startMs = performance.now();
+    let failure: Pick<Outcome, 'status' | 'error'> | undefined;
     try {
       await this.#route(call);
     } catch (error) {
+      failure = failureOf(call, error);
       this.#fail(call, error);
     }
+    const result = failure ?? { status: response.statusCode, error: undefined };
+    this.#backend.served?.(call, { ...result, durationMs: performance.now() - startMs });
   }
 
   async #route(call: Call): Promise<void> {

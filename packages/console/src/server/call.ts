@@ -50,6 +50,8 @@ export class Call {
   readonly signal: AbortSignal;
   readonly connection: Connection;
   hostname = '';
+  /** The parameters and the members of the body, once they have been found valid. */
+  input: Readonly<Record<string, unknown>> = {};
   readonly #search: string;
 
   constructor(request: IncomingMessage, response: ServerResponse) {
@@ -94,7 +96,9 @@ export class Call {
     if (new Map(pairs).size < pairs.length) {
       throw new ConsoleError('BadRequest', 'A parameter is repeated. Give each one once.');
     }
-    return parse(v.strictObject(entries), Object.fromEntries(pairs));
+    const parsed = parse(v.strictObject(entries), Object.fromEntries(pairs));
+    this.input = { ...this.input, ...parsed };
+    return parsed;
   }
 
   async json<Output>(schema: v.GenericSchema<unknown, Output>): Promise<Output> {
@@ -117,7 +121,9 @@ export class Call {
     } catch (cause) {
       throw new ConsoleError('BadRequest', 'The body is not JSON. Correct it.', { cause });
     }
-    return parse(schema, value);
+    const parsed = parse(schema, value);
+    this.input = { ...this.input, ...parsed };
+    return parsed;
   }
 
   /** The console's address with a final slash. Only the page knows a proxy's path, and says it. */

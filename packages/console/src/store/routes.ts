@@ -5,20 +5,28 @@ import { type Connection, name } from '../server/call.js';
 import type { RequestHandler } from '../server/listen.js';
 import { clusterRoutes } from './cluster-routes.js';
 import { OBJECT_ROUTES } from './object-routes.js';
+import { servedOf } from './served.js';
 import { LOOKUP_TIMEOUT_MS, StoreSession } from './session.js';
 import { settingsRoutes } from './settings-routes.js';
 import { signInOf } from './sign-in.js';
-import { snapshotRoutes } from './snapshot-routes.js';
+import { SNAPSHOT_ROUTES } from './snapshot-routes.js';
 import { Transfers } from './transfers.js';
-import { userRoutes } from './user-routes.js';
+import { USER_ROUTES } from './user-routes.js';
 
-export function storeApp(options: StoreConsoleOptions): RequestHandler {
+export const storeApp = (options: StoreConsoleOptions): RequestHandler =>
+  new App(storeBackend(options), options);
+
+export function storeBackend(options: StoreConsoleOptions): Backend<StoreSession> {
   const { store } = options;
   const transfers = new Transfers(store);
   const signIn = signInOf(options);
-  const backend: Backend<StoreSession> = {
+  return {
     kind: 'store',
     ...signIn,
+    served(call, outcome) {
+      const request = servedOf(call, outcome);
+      if (request !== undefined) store.served?.(request);
+    },
     async logIn(call) {
       const credentials = await call.json(v.strictObject({ id: name, secret: name }));
       const authenticate = (timeoutMs: number, connection: Connection) =>
@@ -41,9 +49,9 @@ export function storeApp(options: StoreConsoleOptions): RequestHandler {
     routes: {
       ...clusterRoutes(options),
       ...OBJECT_ROUTES,
-      ...settingsRoutes(options),
-      ...snapshotRoutes(options),
-      ...userRoutes(options),
+      ...settingsRoutes(),
+      ...SNAPSHOT_ROUTES,
+      ...USER_ROUTES,
       'PUT /api/store/object': (call, session) => transfers.upload(call, session),
       'POST /api/store/downloads': (call, session) => transfers.prepareDownload(call, session),
       'POST /api/store/archives': (call, session) => transfers.prepareArchive(call, session),
@@ -56,5 +64,4 @@ export function storeApp(options: StoreConsoleOptions): RequestHandler {
     },
     linkRoutes: { 'GET /api/store/shared': (call) => transfers.sendShared(call) },
   };
-  return new App(backend, options);
 }

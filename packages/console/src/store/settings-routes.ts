@@ -1,6 +1,5 @@
 import * as v from 'valibot';
 import { ConfirmationRequired, ConsoleError } from '../errors.js';
-import type { StoreConsoleOptions } from '../options.js';
 import type { Backend } from '../server/app.js';
 import { name } from '../server/call.js';
 import type { StoreSession } from './session.js';
@@ -56,7 +55,7 @@ const REQUEST = v.strictObject({
 const unsupported = (): ConsoleError =>
   new ConsoleError('NotFound', 'This store does not offer its settings here. Use an S3 client.');
 
-export function settingsRoutes({ logger }: StoreConsoleOptions): Backend<StoreSession>['routes'] {
+export function settingsRoutes(): Backend<StoreSession>['routes'] {
   /** The changes of a bucket run one at a time, so that each sees the revision of the last. */
   const lastChanges = new Map<string, Promise<unknown>>();
   async function serially<Result>(bucket: string, run: () => Promise<Result>): Promise<Result> {
@@ -77,14 +76,13 @@ export function settingsRoutes({ logger }: StoreConsoleOptions): Backend<StoreSe
     },
     'POST /api/store/settings': async (call, session) => {
       const request = await call.json(REQUEST);
-      const { bucket, change } = request;
+      const { bucket } = request;
       const account = await session.account(call.connection);
       const { warning } = await serially(
         bucket,
         () => account.changeSetting?.(request) ?? Promise.reject(unsupported()),
       );
       if (warning !== undefined) throw new ConfirmationRequired(warning);
-      logger?.log('info', `console: ${change.action} of bucket ${bucket} by ${account.user}`);
     },
   };
 }

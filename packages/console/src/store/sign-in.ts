@@ -32,8 +32,13 @@ export function signInOf({
       return sessions.get(bearer);
     },
     async logOut(session, call) {
-      if (session.isPortable) await (await session.account(call.connection)).signOut?.();
-      session.end();
+      try {
+        // The account of a key's session is found only so that the store knows who has left.
+        if (session.isPortable) await (await session.account(call.connection)).signOut?.();
+        else await session.lastKnownAccount(call.connection);
+      } finally {
+        session.end();
+      }
     },
     ticketRoutes: {
       'GET /api/providers': async (call) =>
@@ -47,10 +52,12 @@ export function signInOf({
       },
       'POST /api/sign-in/reply': async (call) => {
         const { sealed, query } = await call.json(REPLY);
-        const session = await offered(store.finishSignIn?.(sealed, query)).catch((error) => {
-          logger?.log('info', `a sign-in to the console failed: ${messageOf(error)}`);
-          throw error;
-        });
+        const session = await offered(store.finishSignIn?.(sealed, query, call.connection)).catch(
+          (error) => {
+            logger?.log('info', `a sign-in to the console failed: ${messageOf(error)}`);
+            throw error;
+          },
+        );
         call.sendJson(200, { session });
       },
     },

@@ -1,6 +1,5 @@
 import * as v from 'valibot';
 import { ConsoleError } from '../errors.js';
-import type { StoreConsoleOptions } from '../options.js';
 import type { Backend } from '../server/app.js';
 import { type Call, confirm, name } from '../server/call.js';
 import type { StoreSession } from './session.js';
@@ -20,28 +19,24 @@ const REQUEST = v.variant('action', [
 ]);
 
 async function open(call: Call, session: StoreSession) {
-  const { snapshots, user } = await session.account(call.connection);
-  if (snapshots !== undefined) return { snapshots, user };
+  const { snapshots } = await session.account(call.connection);
+  if (snapshots !== undefined) return { snapshots };
   throw new ConsoleError('NotFound', 'This store has no snapshots. Upgrade it.');
 }
 
-export function snapshotRoutes({ logger }: StoreConsoleOptions): Backend<StoreSession>['routes'] {
-  return {
-    'GET /api/store/snapshots': async (call, session) => {
-      const query = call.query({ bucket: name, cursor });
-      return await (await open(call, session)).snapshots.list(query.bucket, query.cursor);
-    },
-    'GET /api/store/changes': async (call, session) => {
-      const query = call.query({ bucket: name, name, cursor });
-      const { snapshots } = await open(call, session);
-      return await snapshots.diff(query.bucket, query.name, query.cursor);
-    },
-    'POST /api/store/snapshots': async (call, session) => {
-      const request = await call.json(REQUEST);
-      const { snapshots, user } = await open(call, session);
-      const message = await snapshots.act(request.bucket, request);
-      logger?.log('info', `console: snapshot ${request.action} in ${request.bucket} by ${user}`);
-      return { message };
-    },
-  };
-}
+export const SNAPSHOT_ROUTES: Backend<StoreSession>['routes'] = {
+  'GET /api/store/snapshots': async (call, session) => {
+    const query = call.query({ bucket: name, cursor });
+    return await (await open(call, session)).snapshots.list(query.bucket, query.cursor);
+  },
+  'GET /api/store/changes': async (call, session) => {
+    const query = call.query({ bucket: name, name, cursor });
+    const { snapshots } = await open(call, session);
+    return await snapshots.diff(query.bucket, query.name, query.cursor);
+  },
+  'POST /api/store/snapshots': async (call, session) => {
+    const request = await call.json(REQUEST);
+    const { snapshots } = await open(call, session);
+    return { message: await snapshots.act(request.bucket, request) };
+  },
+};

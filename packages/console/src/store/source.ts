@@ -1,4 +1,5 @@
 /** What an object store gives the console. Its refusals are ConsoleErrors. */
+import type { AuditListing, AuditQuestion } from '../api/audit.js';
 import type { LoginProvider, Permissions } from '../api/common.js';
 import type { BatchRequest, BatchResult, ObjectChange, Selection } from '../api/objects.js';
 import type { StoreOperation } from '../api/operations.js';
@@ -16,6 +17,7 @@ import type {
 } from '../api/store.js';
 import type { UserSource } from '../api/users.js';
 import type { Connection } from '../server/call.js';
+import type { ServedRequest } from './served.js';
 
 export interface Credentials {
   readonly id: string;
@@ -132,6 +134,8 @@ export interface StoreAccount {
   listAccessKeys(cursor: string | undefined): Promise<Page<AccessKeySummary>>;
   createAccessKey(key: NewAccessKey): Promise<Credentials>;
   revokeAccessKey(id: string): Promise<void>;
+  /** It needs the permission `manageKeys`. */
+  searchAudit?(question: AuditQuestion): Promise<AuditListing>;
 }
 
 export interface StoreSource {
@@ -160,5 +164,7 @@ export interface StoreSource {
     redirectUri: string,
   ): Promise<{ readonly url: string; readonly sealed: string }>;
   /** Takes the query with which the provider has sent the browser back. Resolves to a token. */
-  finishSignIn?(sealed: string, query: string): Promise<string>;
+  finishSignIn?(sealed: string, query: string, connection?: Connection): Promise<string>;
+  /** Is called once for each action of a user, also if it was refused. It must not throw. */
+  served?(request: ServedRequest): void;
 }

@@ -49,6 +49,12 @@ export class Tickets {
   }
 
   async redeem(call: Call): Promise<[StoreAccount, Scope]> {
+    const [account, scope] = await this.#find(call);
+    call.input = { ...(scope.kind === 'archive' ? scope.selection : scope.object) };
+    return [account, scope];
+  }
+
+  async #find(call: Call): Promise<[StoreAccount, Scope]> {
     // Mail programs and chats add parameters of their own to a link.
     const ticket =
       /[?&]ticket=([\w.-]+)/.exec(call.request.url ?? '')?.[1] ??

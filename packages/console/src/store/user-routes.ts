@@ -1,5 +1,4 @@
 import * as v from 'valibot';
-import type { StoreConsoleOptions } from '../options.js';
 import { cursor, name, prefix } from '../server/call.js';
 import { offered, type Routes, requirePermission, withAccount, withBody } from './session.js';
 
@@ -39,49 +38,46 @@ const QUESTION = v.strictObject({
   context: v.optional(v.record(name, v.string())),
 });
 
-export function userRoutes({ logger }: StoreConsoleOptions): Routes {
-  const log = (action: string, subject: string, user: string): void =>
-    logger?.log('info', `console: ${action} ${JSON.stringify(subject)} by ${user}`);
-  return {
-    'GET /api/store/keys': withAccount((account, call) =>
-      requirePermission(account, 'manageKeys').listAccessKeys(call.query({ cursor }).cursor),
-    ),
-    'POST /api/store/keys': withBody(NEW_KEY, (account, key) =>
-      requirePermission(account, 'manageKeys').createAccessKey(key),
-    ),
-    'DELETE /api/store/keys': withAccount((account, call) =>
-      requirePermission(account, 'manageKeys').revokeAccessKey(call.query({ id: name }).id),
-    ),
-    'GET /api/store/users': withAccount(({ users }, call) =>
-      offered(users).listUsers(call.query({ ...PAGE, group: optionalName })),
-    ),
-    'GET /api/store/groups': withAccount(({ users }, call) =>
-      offered(users).listGroups(call.query(PAGE)),
-    ),
-    'GET /api/store/policies': withAccount(({ users }, call) =>
-      offered(users).listPolicies(call.query(PAGE)),
-    ),
-    'GET /api/store/accounts': withAccount(({ users }, call) =>
-      offered(users).listAccounts(call.query({ ...PAGE, user: optionalName })),
-    ),
-    'GET /api/store/policy': withAccount(async ({ users }, call) => ({
-      text: await offered(users).getPolicy(call.query({ name }).name),
-    })),
-    'POST /api/store/policy-checks': withBody(
-      v.strictObject({ text: v.string() }),
-      async ({ users }, { text }) => ({ remarks: await offered(users).checkPolicy(text) }),
-    ),
-    'POST /api/store/explanations': withBody(QUESTION, ({ users }, question) =>
-      offered(users).explain(question),
-    ),
-    'POST /api/store/users': withBody(CHANGE, async ({ users, user }, change) => {
-      await offered(users).change(change);
-      log(change.action, change.name, user);
-    }),
-    'POST /api/store/accounts': withBody(NEW_ACCOUNT, async ({ users, user }, account) => {
-      const credentials = await offered(users).createAccount(account);
-      log('createAccount', credentials.id, user);
-      return credentials;
-    }),
-  };
-}
+const kinds = v.optional(v.picklist(['deletions', 'changes', 'all']), 'changes');
+
+export const USER_ROUTES: Routes = {
+  'GET /api/store/audit': withAccount((account, call) => {
+    const query = call.query({ bucket: optionalName, prefix, user: optionalName, kinds });
+    return offered(requirePermission(account, 'manageKeys').searchAudit?.(query));
+  }),
+  'GET /api/store/keys': withAccount((account, call) =>
+    requirePermission(account, 'manageKeys').listAccessKeys(call.query({ cursor }).cursor),
+  ),
+  'POST /api/store/keys': withBody(NEW_KEY, (account, key) =>
+    requirePermission(account, 'manageKeys').createAccessKey(key),
+  ),
+  'DELETE /api/store/keys': withAccount((account, call) =>
+    requirePermission(account, 'manageKeys').revokeAccessKey(call.query({ id: name }).id),
+  ),
+  'GET /api/store/users': withAccount(({ users }, call) =>
+    offered(users).listUsers(call.query({ ...PAGE, group: optionalName })),
+  ),
+  'GET /api/store/groups': withAccount(({ users }, call) =>
+    offered(users).listGroups(call.query(PAGE)),
+  ),
+  'GET /api/store/policies': withAccount(({ users }, call) =>
+    offered(users).listPolicies(call.query(PAGE)),
+  ),
+  'GET /api/store/accounts': withAccount(({ users }, call) =>
+    offered(users).listAccounts(call.query({ ...PAGE, user: optionalName })),
+  ),
+  'GET /api/store/policy': withAccount(async ({ users }, call) => ({
+    text: await offered(users).getPolicy(call.query({ name }).name),
+  })),
+  'POST /api/store/policy-checks': withBody(
+    v.strictObject({ text: v.string() }),
+    async ({ users }, { text }) => ({ remarks: await offered(users).checkPolicy(text) }),
+  ),
+  'POST /api/store/explanations': withBody(QUESTION, ({ users }, question) =>
+    offered(users).explain(question),
+  ),
+  'POST /api/store/users': withBody(CHANGE, ({ users }, change) => offered(users).change(change)),
+  'POST /api/store/accounts': withBody(NEW_ACCOUNT, ({ users }, account) =>
+    offered(users).createAccount(account),
+  ),
+};

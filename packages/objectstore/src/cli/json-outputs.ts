@@ -17,6 +17,7 @@ import type { Remark } from '../minio/report.js';
 import type { Amounts } from '../minio/survey.js';
 import type { AccessKey } from '../model/access/access-key.js';
 import type { Group, NamedPolicy } from '../model/access/identities.js';
+import type { AuditRecord } from '../model/audit.js';
 import type { BucketInfo, VolumeInfo } from '../model/namespace.js';
 import type { Redundancy } from '../model/redundancy.js';
 import type {
@@ -281,6 +282,8 @@ export interface JsonOutputs {
   replicas: { readonly replicas: number } & Partial<ChosenPolicy>;
   /** The clock is trusted again. */
   'accept-clock': { readonly isAccepted: true };
+  /** One line for each record, as in the [audit log](audit-log.md) itself. */
+  audit: AuditRecord;
   /** The state from now on. */
   'freeze, unfreeze': { readonly isFrozen: boolean };
   /** The nodes that have stored a backup on their disks, and those that have failed to. */

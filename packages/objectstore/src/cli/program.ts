@@ -6,6 +6,7 @@ import { isStoreError } from '../model/errors.js';
 import { addAccessCommands } from './access/access-commands.js';
 import { addKeyCommands } from './access/key-commands.js';
 import { addAdminCommands } from './admin/admin-commands.js';
+import { addAuditCommand } from './admin/audit-command.js';
 import { addBackupCommand } from './admin/backup-command.js';
 import { addFreezeCommands } from './admin/freeze-commands.js';
 import { addFsckCommand } from './admin/fsck-command.js';
@@ -34,6 +35,7 @@ export function createProgram(): Command {
   addObjectCommands(program);
   addSnapshotCommands(program);
   addStatusCommands(program);
+  addAuditCommand(program);
   addFsckCommand(program);
   addFreezeCommands(program);
   addBackupCommand(program);

@@ -101,7 +101,7 @@ export class ObjectStore implements AsyncDisposable {
     const seeds = typeof addresses === 'string' ? addresses.split(',') : addresses;
     const settings = transferSettingsOf(options.transfer);
     const raft = RaftProperties.from(options.raft ?? {});
-    const connections = new Connections({ tls, runtime });
+    const connections = new Connections({ tls, runtime, user: options.user ?? DEFAULT_USER });
     try {
       const found = await discoverCluster(connections, seeds, {
         timeoutMs: connectTimeoutMs,

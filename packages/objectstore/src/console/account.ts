@@ -9,6 +9,7 @@ import type { EffectiveKey } from '../model/access/identities.js';
 import { isUnlimited } from '../model/access/rights.js';
 import { StoreError } from '../model/errors.js';
 import { DEFAULT_CALL_TIMEOUT_MS } from '../rpc/control/leader-client.js';
+import { searchAuditFor } from './audit.js';
 import { Authorizer, type Client } from './authorizer.js';
 import { Content } from './content.js';
 import { missing, shown } from './errors.js';
@@ -34,6 +35,8 @@ export interface Gateway {
   /** Absent on a node that knows no gateway. */
   readonly presign: Presign | undefined;
   readonly autoEncrypt: boolean | undefined;
+  /** The address of the node itself. */
+  readonly node?: string | undefined;
 }
 
 interface Login {
@@ -91,6 +94,12 @@ export function accountOf(login: Login): StoreAccount {
   const admin = new ClusterAdmin(cluster);
   const { user, isAdmin = false, signIn } = key;
   const mayManage = isAdmin && isUnlimited(key);
+  const notes = Object.assign(client.notes ?? {}, { user, accessKey: key.id });
+  const noted = <Key extends Credentials>(made: Key): Key => {
+    Object.assign(notes, { createdKey: made.id });
+    return made;
+  };
+  const users = userSourceOf(cluster, new AdminAccess(key, access.valuesOf({})));
   return {
     user,
     displayName: signIn && key.name,
@@ -100,7 +109,7 @@ export function accountOf(login: Login): StoreAccount {
       manageKeys: mayManage,
       createBuckets: offersNewBucket(access),
     },
-    users: userSourceOf(cluster, new AdminAccess(key, access.valuesOf({}))),
+    users: { ...users, createAccount: (account) => users.createAccount(account).then(noted) },
     signOut: async () =>
       void (await shown(om.call('changeSessions', { ...access.caller, signsOut: true }))),
     async delegate(scope, { seconds, isForOthers }) {
@@ -135,7 +144,8 @@ export function accountOf(login: Login): StoreAccount {
       shown(folders.read(selection, currentContent(login, content), signal)),
     share: (request) => shown(share(login, access, request)),
     listAccessKeys: (cursor) => shown(listAccessKeys(cluster, cursor)),
-    createAccessKey: (wanted) => shown(createAccessKey(cluster, access.caller, wanted)),
+    createAccessKey: (wanted) => shown(createAccessKey(cluster, access.caller, wanted).then(noted)),
+    searchAudit: (question) => shown(searchAuditFor(admin, gateway.node, question)),
     revokeAccessKey: async (id) =>
       void (await shown(om.call('revokeAccessKey', { id, ...access.caller }))),
   };

@@ -6,6 +6,7 @@ import { type ConditionKey, parseKey, type RequestValues } from '../model/access
 import { type AccessRequest, type Decision, decideAccess } from '../model/access/decide.js';
 import type { EffectiveKey } from '../model/access/identities.js';
 import { decideRead } from '../model/access/rights.js';
+import type { AuditedObject } from '../model/audit.js';
 import { StoreError } from '../model/errors.js';
 import { type BucketInfo, type Pairs, S3_VOLUME } from '../model/namespace.js';
 import {
@@ -15,6 +16,7 @@ import {
   callerOf,
   type FoundKey,
 } from '../rpc/api/om-api.js';
+import type { AuditNotes } from './audit.js';
 
 /** The browser's connection, for the conditions of policies. */
 export interface Client {
@@ -22,6 +24,7 @@ export interface Client {
   readonly isSecure?: boolean | undefined;
   readonly userAgent?: string | undefined;
   readonly referer?: string | undefined;
+  readonly notes?: AuditNotes | undefined;
 }
 
 export type Subject = Pick<AccessRequest, 'bucket' | 'key' | 'object'> & {
@@ -51,6 +54,12 @@ export class Authorizer {
     this.caller = callerOf(key);
     this.#cluster = cluster;
     this.#client = client;
+  }
+
+  /** Adds to the objects in the request's audit record. */
+  noteObjects(objects: readonly AuditedObject[]): void {
+    const { notes } = this.#client;
+    if (notes !== undefined) notes.objects = [...(notes.objects ?? []), ...objects];
   }
 
   may(action: Action, subject: Subject): boolean {

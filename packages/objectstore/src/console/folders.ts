@@ -8,7 +8,7 @@ import { pacer } from '../common/time.js';
 import { forVersion } from '../model/access/actions.js';
 import { fromErrorRecord, isStoreError, StoreError } from '../model/errors.js';
 import type { KeyInfo, KeySummary } from '../model/namespace.js';
-import type { KeyToDelete, Page } from '../rpc/api/om-api.js';
+import type { Deleted, KeyToDelete, Page } from '../rpc/api/om-api.js';
 import { type Authorizer, type Found, listingValues } from './authorizer.js';
 import type { Content } from './content.js';
 
@@ -148,10 +148,21 @@ export class Folders {
       await pace();
     }
     const keys = wanted.filter(({ key }) => !refusals.has(key));
-    const { results = [] } =
-      keys.length > 0
-        ? await om.call('deleteKeys', { ...ref, keys, owner: this.#access.key.user })
-        : {};
+    const objectOf = ({ key, versionId }: KeyToDelete, error?: string) => ({
+      objectName: key,
+      versionId,
+      error,
+    });
+    const refused = wanted.filter(({ key }) => refusals.has(key));
+    this.#access.noteObjects(refused.map((one) => objectOf(one, 'AccessDenied')));
+    let results: readonly Deleted[] = [];
+    try {
+      const args = { ...ref, keys, owner: this.#access.key.user };
+      if (keys.length > 0) ({ results } = await om.call('deleteKeys', args));
+    } finally {
+      // A call that has failed may still have deleted them.
+      this.#access.noteObjects(keys.map((one, at) => objectOf(one, results[at]?.error?.reason)));
+    }
     const done = new Set<string>();
     for (const [at, { key }] of keys.entries()) {
       const { existed, error } = results[at] ?? {};

@@ -4,6 +4,8 @@ import type { ClusterClient } from '../client/cluster-client.js';
 import { withoutStraySpace } from '../model/credentials.js';
 import { isStoreError } from '../model/errors.js';
 import { accountOf, type Gateway } from './account.js';
+import type { AuditNotes } from './audit.js';
+import type { Client } from './authorizer.js';
 import { shown } from './errors.js';
 import { isSameSecret, issueToken, redeemToken, usableKey } from './tokens.js';
 
@@ -11,14 +13,17 @@ export type { Presign } from './account.js';
 
 const LIST_TIMEOUT_MS = 5000;
 
+const notesOf = (client: Client | undefined): AuditNotes => client?.notes ?? {};
+
 export function storeSourceOf(
   cluster: ClusterClient,
   gateway: Gateway,
-): Required<Omit<StoreSource, 'hasPublicGateway'>> {
+): Required<Omit<StoreSource, 'hasPublicGateway' | 'served'>> {
   const { om } = cluster;
   return {
     async authenticate({ id, secret }, timeoutMs, client) {
       const key = await shown(usableKey(cluster, withoutStraySpace(id), timeoutMs));
+      Object.assign(notesOf(client), { accessKey: key?.id });
       if (!key || key.signIn || !isSameSecret(secret, key.secret)) return undefined;
       return accountOf({ cluster, gateway, key, client: client ?? {} });
     },
@@ -46,8 +51,9 @@ export function storeSourceOf(
     },
     beginSignIn: (provider, redirectUri) =>
       shown(om.call('beginSignIn', { provider, redirectUri })),
-    async finishSignIn(sealed, query) {
+    async finishSignIn(sealed, query, client) {
       const { key, expiresMs } = await shown(om.call('finishSignIn', { sealed, query }));
+      Object.assign(notesOf(client), { user: key.user, accessKey: key.id });
       return issueToken(cluster, key, { expiresMs, signOuts: key.signIn?.signOuts });
     },
   };

@@ -13,6 +13,7 @@ import { Connections } from '../rpc/control/connections.js';
 import { ControlServer } from '../rpc/control/control-server.js';
 import type { DatanodeRole, Role, ServiceRole } from '../rpc/role.js';
 import type { StoreRuntime } from '../rpc/transport.js';
+import { AuditLog } from './audit/audit-log.js';
 import { type BackgroundWork, startBackgroundWork } from './background-work.js';
 import { defaultPolicyOf, mirrorOfReplicas, setFirstPolicy } from './config/first-policy.js';
 import { checkMasterKey } from './config/master-keys.js';
@@ -67,6 +68,17 @@ export interface NodeCoreDependencies {
 
 const SERVICES = ['scm', 'om'] as const;
 
+/** The log is closed after all that it records, since it is among the first resources. */
+function openAuditLog(
+  deps: NodeCoreDependencies,
+  node: string,
+  clusterId: () => string | undefined,
+) {
+  const { options, platform, runtime, logger, resources } = deps;
+  const parts = { node, clusterId, postJson: platform.postJson, runtime, logger };
+  return options.audit && resources.add('audit log', new AuditLog(options.audit, parts));
+}
+
 /** A node without its front ends: its control port, its cluster, and its three Raft roles. */
 export class NodeCore {
   readonly roles: { om?: ServiceRole; scm?: ServiceRole; datanode?: DatanodeRole } = {};
@@ -77,6 +89,7 @@ export class NodeCore {
   readonly #protection: Protection;
   readonly #scheduler: Scheduler;
   readonly #claims: AddressClaims;
+  readonly #audit: AuditLog | undefined;
   #record: NodeRecord;
   #work: BackgroundWork | undefined;
   #client: ClusterClient | undefined;
@@ -86,13 +99,17 @@ export class NodeCore {
     const { tls } = options;
     this.#deps = deps;
     this.#record = record;
+    const clusterId = () => this.#record.cluster?.id;
+    const audit = openAuditLog(deps, record.address, clusterId);
+    this.#audit = audit;
     this.#control = new ControlServer({
       host: addresses.bindHost,
       port: parseAddress(record.address).port,
       tls,
       runtime,
       logger,
-      clusterId: () => this.#record.cluster?.id,
+      clusterId,
+      onServed: audit?.recordCall,
       membersOf: (service) =>
         service === 'node' ? [] : afterMoves(this.#record, this.#record.cluster?.[service] ?? []),
     });
@@ -109,13 +126,14 @@ export class NodeCore {
       platform: deps.platform,
       roles: this.roles,
       client: () => this.#client,
+      audit,
       zone: deps.options.zone,
       signal: deps.signal,
       describe: () => this.#describe(),
       hadLaterMetadata: () => this.#record.hadLaterMetadata === true,
       onClaim: (claim) => this.#claims.receive(claim),
       findings: () =>
-        [this.#work, this.#claims, this.#protection].flatMap((one) => one?.findings ?? []),
+        [this.#work, this.#claims, this.#protection, audit].flatMap((one) => one?.findings ?? []),
     });
     this.#control.register('node', (request) => service.handle(request));
     const local = { address: record.address, dispatch: this.#control.dispatch.bind(this.#control) };
@@ -135,6 +153,7 @@ export class NodeCore {
     prepareDirectory?: (directory: NodeDirectory) => Promise<void>,
   ): Promise<RoleEnvironment> {
     const { options, addresses, directory, resources, runtime, logger, signal } = this.#deps;
+    await this.#audit?.check();
     resources.add('control connections', this.#connections);
     await resources.add('control port', this.#control).listen();
     if (directory.record === undefined) await storeFirstRecord(this.#deps, this.#record);
@@ -177,6 +196,7 @@ export class NodeCore {
       logger,
       signal,
       scheduler: this.#scheduler,
+      audit: this.#audit,
       refusalOfWrites: (isUpload) => this.#protection.refusal(isUpload),
       serveEarly: (name, handle) => this.#control.register(name, handle),
       onFailure: this.#deps.onFailure,
@@ -261,6 +281,7 @@ export class NodeCore {
     const leader = () => (this.roles.om && leads(this.roles.om) ? this.#client : undefined);
     observeCluster({ metrics, nodeId: this.#record.id, runtime, logger, signal, leader });
     observeTasks(metrics, this.#record.id, this.#scheduler, runtime);
+    this.#audit?.observe(metrics, this.#record.id);
   }
 
   updateTls(tls: TlsOptions): void {

@@ -5,8 +5,10 @@ import type { Scheduler } from '../common/scheduler.js';
 import { within } from '../common/time.js';
 import { unknownMethod } from '../db/executor.js';
 import type { Upkeep } from '../mirror/upkeep.js';
+import type { AuditQuery } from '../model/audit-query.js';
 import { StoreError } from '../model/errors.js';
 import { type Finding, finding, type NodeFinding } from '../model/findings.js';
+import { AUDIT_QUERY } from '../rpc/api/audit-api.js';
 import type { DiskReport } from '../rpc/api/heartbeat-api.js';
 import {
   type AddressClaim,
@@ -21,6 +23,7 @@ import {
 import type { ControlRequest } from '../rpc/control/control-protocol.js';
 import { parser } from '../rpc/control/parse.js';
 import type { DatanodeRole } from '../rpc/role.js';
+import type { AuditLog } from './audit/audit-log.js';
 import { formerFolders, type Inspected, inspect } from './health/inspection.js';
 import { taskFindings } from './health/task-health.js';
 import { mirrorFindings, reportOf } from './metadata/findings.js';
@@ -34,6 +37,7 @@ export interface NodeServiceDependencies extends Pick<Inspected, 'mirror' | 'rol
   >;
   readonly platform: Platform;
   readonly scheduler: Scheduler;
+  readonly audit: Pick<AuditLog, 'search'> | undefined;
   readonly zone: string | undefined;
   readonly signal: AbortSignal;
   /** Undefined until the node has found its cluster. */
@@ -74,6 +78,8 @@ const parseBackupOrder = parser<BackupOrder>(
 const parseEmptying = parser<DiskOrder>(
   v.object({ path: v.pipe(v.string(), v.minLength(1)), isEmptying: v.optional(v.boolean()) }),
 );
+
+const parseQuery = parser<AuditQuery>(v.object(AUDIT_QUERY));
 
 const parseScrub = parser<{ action: ScrubAction }>(
   v.object({ action: v.picklist(['start', 'cancel', 'show']) }),
@@ -116,6 +122,8 @@ export class NodeService {
         return await this.#manageDisk(parseEmptying(args));
       case 'scrub':
         return await this.#scrub(parseScrub(args).action);
+      case 'searchAudit':
+        return (await this.#deps.audit?.search(parseQuery(args))) ?? { isOn: false, records: [] };
       default:
         throw unknownMethod('node', method);
     }

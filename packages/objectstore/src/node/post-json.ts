@@ -37,5 +37,6 @@ export async function postJson(
   clearTimeout(timer);
   if (status === undefined)
     throw failure ?? new Error('it closes the connection without an answer');
-  if (status < 200 || status > 299) throw new Error(`it answers with the status ${status}`);
+  if (status >= 200 && status <= 299) return;
+  throw Object.assign(new Error(`it answers with the status ${status}`), { status });
 }

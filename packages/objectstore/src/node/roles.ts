@@ -25,6 +25,7 @@ import type { StoreRuntime } from '../rpc/transport.js';
 import { checkS3Options, s3SettingsOf } from '../s3/index.js';
 import { DEFAULT_SCM_SETTINGS, startScm } from '../scm/index.js';
 import { resolveSettings as scmSettings } from '../scm/settings.js';
+import type { AuditLog } from './audit/audit-log.js';
 import { masterKeysOf } from './config/master-keys.js';
 import type { NodeOptions } from './config/options.js';
 import { type RaftRoleName, raftPropertiesFor } from './config/raft-properties.js';
@@ -53,6 +54,8 @@ export interface RoleEnvironment {
   readonly runtime: StoreRuntime;
   readonly logger: Logger;
   readonly scheduler: Scheduler;
+  /** Undefined if the audit log is off. */
+  readonly audit?: Pick<AuditLog, 'record' | 'add'> | undefined;
   readonly signal: AbortSignal;
   refusalOfWrites(isUpload: boolean): Error | undefined;
   /** Serves the calls of a role whose start has not finished. */
@@ -99,6 +102,7 @@ export async function startOmRole(environment: RoleEnvironment): Promise<Service
       settings,
       postJson,
       providerIo,
+      audit: environment.audit?.record,
       refusalOfWrites: environment.refusalOfWrites,
       // In a larger group another member takes over when this one stops.
       refusalOfUploads(raft) {

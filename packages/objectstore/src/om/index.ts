@@ -2,6 +2,7 @@
 
 import { unknownMethod } from '../db/executor.js';
 import { ReplicatedService, type ServiceContext } from '../db/replicated-service.js';
+import type { Audit } from '../model/audit.js';
 import { isStoreError } from '../model/errors.js';
 import type { MasterKey } from '../model/master-keys.js';
 import type { KeyRef, OmClock, OmCommands, OmQueries, ReadOptions } from '../rpc/api/om-api.js';
@@ -46,6 +47,8 @@ export interface OmContext extends ServiceContext {
   /** Without it, the events of webhooks wait. */
   readonly postJson?: PostJson | undefined;
   readonly providerIo?: ProviderIo | undefined;
+  /** Is told what lifecycle rules and the trash delete. */
+  readonly audit?: Audit | undefined;
   /** Reaches the datanodes. Without it, this member takes no inline bytes and recovers no lease. */
   readonly access?: BlockAccess | undefined;
   /** Why this member confirms no such command of a client now. */

@@ -162,7 +162,12 @@ class Connection {
     this.#calls++;
     const result: Uint8Array | (RemoteException & { code?: ErrorCode }) = await (wrongTarget(
       frame,
-    ) ?? this.#options.submit(frame.request, { user: this.#user, callId: id }));
+    ) ??
+      this.#options.submit(frame.request, {
+        user: this.#user,
+        address: this.#socket.remoteAddress,
+        callId: id,
+      }));
     this.#calls--;
     this.#activeMs = this.#options.runtime.clock.nowMs();
     if (!this.#socket.writable) return;

@@ -13,6 +13,7 @@ import {
   StatusCode,
 } from 'kontiki';
 import { formatAddress } from '../model/address.js';
+import type { Audit } from '../model/audit.js';
 import { messageOf, notYetUsable } from '../model/errors.js';
 import type { OmClient } from '../rpc/api/om-api.js';
 import type { ScmClient } from '../rpc/api/scm-api.js';
@@ -36,6 +37,7 @@ export interface OzoneFrontEndOptions {
   readonly settings: OzoneSettings;
   /** Stands in for the probe of a datanode. */
   readonly isStopped?: typeof refusesConnections;
+  readonly audit?: Audit | undefined;
   readonly metrics: MetricRegistries;
   readonly runtime: Runtime;
   readonly logger: Logger;
@@ -91,7 +93,7 @@ function createGrpcServer(options: HadoopServerOptions, host: string, port: numb
     inboundMemoryBytes: settings.maxBufferedBytes,
   });
   const serve = async (call: ServerCall): Promise<void> => {
-    const result = await submit(call.request, {});
+    const result = await submit(call.request, { address: call.peer.remoteAddress });
     if (result instanceof Uint8Array) return call.reply(result);
     const message = `${result.className}: ${result.message}`;
     call.fail({ code: StatusCode.INTERNAL, message, metadata: {} });

@@ -8,6 +8,7 @@ import {
   type MetricRegistry,
   type Runtime,
 } from 'kontiki';
+import { type Audit, hostOfPeer, outcomeOf } from '../model/audit.js';
 import { isStoreError, messageOf, toErrorRecord } from '../model/errors.js';
 import {
   type OMRequest,
@@ -20,6 +21,7 @@ import {
 import type { OmClient } from '../rpc/api/om-api.js';
 import type { ScmClient } from '../rpc/api/scm-api.js';
 import type { ServiceClient } from '../rpc/control/service.js';
+import { STEPS, subjectOf } from './audit.js';
 import { aclCommands } from './commands/acls.js';
 import { administrationCommands } from './commands/administration.js';
 import type { Commands, Reply } from './commands/command.js';
@@ -48,7 +50,7 @@ export const OZONE_METRICS = defineMetrics({
   },
 });
 
-const COMMANDS: Commands = {
+export const COMMANDS: Commands = {
   ...volumeCommands,
   ...bucketCommands,
   ...writeCommands,
@@ -69,6 +71,7 @@ const ANONYMOUS = 'ozone';
 
 export interface Caller {
   readonly user?: string | undefined;
+  readonly address?: string | undefined;
   /** The same for each repetition of a call. At most 48 ASCII characters. */
   readonly callId?: string | undefined;
 }
@@ -88,6 +91,7 @@ export interface ServiceDependencies {
   readonly stoppedNodes: StoppedNodes;
   readonly host: string;
   readonly settings: OzoneSettings;
+  readonly audit?: Audit | undefined;
   readonly registry: MetricRegistry;
   readonly runtime: Runtime;
   readonly logger: Logger;
@@ -150,6 +154,7 @@ export class OzoneService {
     const { cmdType } = request;
     const name = commandName(cmdType);
     const command = COMMANDS[name];
+    const record = this.#recorder(request, caller);
     try {
       if (command === undefined) {
         throw unsupported(`the command ${name}`, 'its manual lists the commands that it serves');
@@ -167,8 +172,10 @@ export class OzoneService {
         user: caller.user || ANONYMOUS,
         host,
       });
+      record?.(reply);
       return this.#encode(cmdType, reply);
     } catch (error) {
+      record?.(undefined, error);
       if (isStoreError(error, 'Unavailable', 'Closed')) {
         this.#count(cmdType, 'NOT_LEADER');
         return { className: NOT_LEADER, message: error.message };
@@ -179,6 +186,29 @@ export class OzoneService {
       const status = leaseStatusOf(error) ?? statusOf(reason, command?.statuses);
       return this.#encode(cmdType, { status, message });
     }
+  }
+
+  /** Undefined if the request gets no audit record. */
+  #recorder(request: OMRequest, { user, address, callId }: Caller) {
+    const { audit, runtime } = this.#deps;
+    const name = commandName(request.cmdType);
+    if (audit === undefined || STEPS.has(name)) return undefined;
+    const startMs = runtime.clock.nowMs();
+    return (reply: Reply | undefined, failure?: unknown): void => {
+      const { status = Status.OK } = reply ?? {};
+      audit({
+        ...subjectOf(request, reply),
+        ...(status === Status.OK
+          ? outcomeOf(failure)
+          : { statusCode: 400, error: nameOf(Status, status) }),
+        via: 'ozone',
+        name,
+        user: user || ANONYMOUS,
+        remotehost: hostOfPeer(address),
+        requestID: callId,
+        durationMs: runtime.clock.nowMs() - startMs,
+      });
+    };
   }
 
   #encode(cmdType: Type, reply: Reply): Uint8Array {

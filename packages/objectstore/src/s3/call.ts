@@ -30,6 +30,7 @@ import type { S3Request } from './http/request.js';
 import type { Turnstile } from './http/turnstile.js';
 import type { InlineCommits } from './inline-commits.js';
 import type { S3Settings } from './settings.js';
+import type { Notes } from './telemetry.js';
 
 type Slots = Pick<Semaphore, 'acquire' | 'release'>;
 type Places = Pick<Semaphore, 'tryAcquire' | 'release' | 'used'>;
@@ -112,6 +113,8 @@ export interface Call {
   readonly bucket: BucketInfo | undefined;
   /** The object or the delete marker that the request names, if its route asks for it. */
   readonly object: FoundKey | undefined;
+  /** Undefined if no log is on. */
+  readonly notes: Notes | undefined;
   /** The slot that `hold` took. */
   held?: Slots | undefined;
 }

@@ -3,13 +3,15 @@ import type { Semaphore } from 'kontiki/internal';
 import { HeldRights } from '../client/access/held-rights.js';
 import type { Session } from '../client/access/sessions.js';
 import { ACTIONS, type Action, forVersion } from '../model/access/actions.js';
+import type { Audit } from '../model/audit.js';
 import { messageOf } from '../model/errors.js';
 import type { IpRange } from '../model/ip-ranges.js';
 import { S3_VOLUME } from '../model/namespace.js';
 import { CURRENT } from '../rpc/api/om-api.js';
 import { authorize, authorizeRead } from './access.js';
 import { adminErrorReply } from './admin/errors.js';
-import { serveAdmin } from './admin/routes.js';
+import { adminActionOf, serveAdmin } from './admin/routes.js';
+import { auditEventOf } from './audit.js';
 import { type RequestCredentials, verifyWith } from './auth/credentials.js';
 import { readCredentials } from './auth/index.js';
 import { authenticate, readSession } from './auth/sessions.js';
@@ -53,7 +55,8 @@ export interface HandlerOptions {
   readonly requests: Pick<Semaphore, 'acquire' | 'release'>;
   readonly proxies: readonly IpRange[];
   readonly meter: Pick<GatewayMeter, 'begin' | 'record'>;
-  readonly accessLog: ((line: string) => void) | undefined;
+  readonly accessLog?: ((line: string) => void) | undefined;
+  readonly audit?: Audit | undefined;
   readonly logger: Logger;
 }
 
@@ -75,13 +78,15 @@ export class Handler {
 
   /** Never rejects. */
   async serve(exchange: Exchange): Promise<void> {
-    const { services, requests, meter, accessLog, logger } = this.#options;
+    const { services, requests, meter, accessLog, audit, logger } = this.#options;
     const { clock } = services.runtime;
     const startMs = clock.nowMs();
     meter.begin();
+    const notes = (accessLog ?? audit) && {};
     const trace: Trace = {
       exchange,
-      remote: accessLog && (bare(exchange.message.socket.remoteAddress ?? '') || undefined),
+      notes,
+      remote: notes && (bare(exchange.message.socket.remoteAddress ?? '') || undefined),
       operation: 'Unknown',
       request: undefined,
       caller: undefined,
@@ -102,6 +107,8 @@ export class Handler {
     }
     const durationMs = clock.nowMs() - startMs;
     meter.record(recordOf(trace, durationMs));
+    const event = audit && auditEventOf(trace, durationMs);
+    if (event !== undefined) audit?.(event);
     try {
       accessLog?.(accessLogLine(trace, clock.wallTimeMs(), durationMs));
     } catch (error) {
@@ -110,7 +117,7 @@ export class Handler {
   }
 
   async #respond(trace: Trace): Promise<void> {
-    const { services, domains, proxies, accessLog } = this.#options;
+    const { services, domains, proxies } = this.#options;
     const { exchange } = trace;
     let request = parseRequest(exchange.message, domains);
     if (mayNameEndpoint(request) && !(await this.#lookUp(request, {}, undefined)).bucket) {
@@ -119,7 +126,7 @@ export class Handler {
     const { headers } = request;
     const client = () => clientOf(exchange, headers, proxies);
     trace.request = request;
-    if (accessLog && proxies.length > 0) trace.remote = client().address;
+    if (trace.notes && proxies.length > 0) trace.remote = client().address;
     const special = isMinioPath(request) ? await minioPathOf(services, request) : undefined;
     if (special !== undefined && special.operation !== 'Admin') {
       trace.operation = special.operation;
@@ -140,6 +147,7 @@ export class Handler {
       route = { name: 'Unknown', action: 'none', run: () => Promise.reject(error) };
     }
     trace.operation = route.name;
+    if (special && trace.notes) trace.notes.name = adminActionOf(request);
 
     const id = credentials?.accessKeyId;
     const session =
@@ -176,10 +184,11 @@ export class Handler {
   /** Authenticates and authorizes a request by what a lookup has found, and answers it. */
   async #perform(trace: Trace, routed: Routed, found: Found, ifRevision?: number): Promise<void> {
     const { services } = this.#options;
-    const { exchange } = trace;
+    const { exchange, notes } = trace;
     const { request, route, credentials, session, client } = routed;
     const id = credentials?.accessKeyId;
     const { bucket, key: object, upload, level = 1 } = found;
+    if (notes) notes.storedKeyId = found.accessKey?.id;
     const cors = bucket?.cors ?? services.defaultCors;
     if (cors) exchange.commonHeaders.push(...corsHeaders(cors, request));
     const nowMs = services.runtime.clock.wallTimeMs();
@@ -205,6 +214,7 @@ export class Handler {
       bucket,
       object,
       upload,
+      notes,
     };
     try {
       const reply = await run(route, call);

@@ -3,6 +3,7 @@
 import type { Logger, MetricRegistries, Runtime } from 'kontiki';
 import { MessagePool } from 'kontiki/internal';
 import type { DataAccess } from '../client/data/data-access.js';
+import type { Audit } from '../model/audit.js';
 import type { OmKeys } from '../rpc/api/protection-api.js';
 import type { ServiceClient } from '../rpc/control/service.js';
 import { HashQueue } from './body/hash-queue.js';
@@ -79,6 +80,8 @@ export interface S3GatewayOptions {
   readonly domains?: readonly string[] | undefined;
   /** Called after each request with a line of JSON, without a line feed. */
   readonly accessLog?: ((line: string) => void) | undefined;
+  /** Called after each request of a user. */
+  readonly audit?: Audit | undefined;
   readonly platform?: S3Platform | undefined;
   readonly team?: GatewayTeam | undefined;
   readonly metrics: MetricRegistries;
@@ -171,9 +174,8 @@ function memberOf(server: Listener, limits: Limits, meter: GatewayMeter): Gatewa
 }
 
 export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gateway> {
-  const { om, data, host, tls, accessLog, metrics, runtime, logger } = options;
+  const { om, data, host, tls, metrics, runtime, logger } = options;
   const settings = { ...DEFAULT_S3_SETTINGS, ...options.settings };
-  const domains = domainsOf(options);
   const { team = { tally: new Tally() } } = options;
   const limits = new Limits(settings.queueTimeoutMs, runtime.timers);
   const requests = limits.queue(settings.maxRequests);
@@ -201,10 +203,10 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     encryptsAll: options.autoEncrypt ?? false,
     prepareEncryption: keyNamesOf(om, runtime),
   };
-  const proxies = parseProxies(options.trustedProxies);
+  const [domains, proxies] = [domainsOf(options), parseProxies(options.trustedProxies)];
   const registry = metrics.acquireSet(S3_METRICS, 'gateway');
   const meter = new GatewayMeter(registry, team, requests);
-  const handler = new Handler({ services, domains, requests, proxies, meter, accessLog, logger });
+  const handler = new Handler({ ...options, services, domains, requests, proxies, meter });
   const connections = team.tally.count('connections', settings.maxConnections);
   let server: Listener;
   try {

@@ -8,6 +8,7 @@ import {
   type MetricTimer,
   timer,
 } from 'kontiki';
+import { type AuditedObject, jsonLine } from '../model/audit.js';
 import type { S3Code } from './errors.js';
 import type { Exchange } from './http/exchange.js';
 import type { S3Request } from './http/request.js';
@@ -36,7 +37,21 @@ export const S3_METRICS = defineMetrics({
 });
 
 /** The status of a request whose client left before the response, as nginx writes it. */
-const CLIENT_CLOSED = 499;
+export const CLIENT_CLOSED = 499;
+
+/** What only an operation knows of its request, for the logs. */
+export interface Notes {
+  /** The action, where the route stands for several. */
+  name?: string;
+  /** The key, if it is in the body. */
+  key?: string;
+  objects?: readonly AuditedObject[];
+  tags?: Readonly<Record<string, string>> | undefined;
+  /** The code of an error that the operation has sent itself. */
+  error?: string;
+  /** The key that the request names, if the store has it. An unknown id may be a secret. */
+  storedKeyId?: string | undefined;
+}
 
 /** What is known about a request; it fills up while the request is served. */
 export interface Trace {
@@ -48,6 +63,8 @@ export interface Trace {
   /** Only once the signature is verified. */
   caller: { readonly id: string; readonly user: string } | undefined;
   error: S3Code | undefined;
+  /** Undefined if no log is on. */
+  readonly notes: Notes | undefined;
 }
 
 /** What the metrics count of a request. */
@@ -97,7 +114,7 @@ export class RequestMeter {
 /** One line of JSON, without its line feed. It leaves out the query, which may be a credential. */
 export function accessLogLine(trace: Trace, timeMs: number, durationMs: number): string {
   const { exchange, request, caller } = trace;
-  const line = JSON.stringify({
+  return jsonLine({
     time: new Date(timeMs).toISOString(),
     requestId: exchange.id,
     remote: trace.remote,
@@ -107,7 +124,8 @@ export function accessLogLine(trace: Trace, timeMs: number, durationMs: number):
     method: exchange.message.method,
     operation: trace.operation,
     bucket: request?.bucket,
-    key: request?.key || undefined,
+    key: trace.notes?.key ?? (request?.key || undefined),
+    objects: trace.notes?.objects,
     versionId: request?.query.get('versionId'),
     status: exchange.status || CLIENT_CLOSED,
     error: trace.error,
@@ -116,9 +134,4 @@ export function accessLogLine(trace: Trace, timeMs: number, durationMs: number):
     durationMs: Math.round(durationMs * 10) / 10,
     userAgent: request?.headers.get('user-agent'),
   });
-  // JSON leaves these as they are, and a terminal would obey them.
-  return line.replace(
-    /[\x7f-\x9f\u2028-\u202e\u2066-\u2069]/g,
-    (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
 }

@@ -4,6 +4,7 @@ import { useResource } from '../../api.js';
 import { Button, Card, Empty, Header, Loaded, Search } from '../../components/basics.js';
 import { Pager, usePaging } from '../../components/pager.js';
 import { link, type PageProps } from '../../router.js';
+import { openHistory } from '../audit.js';
 import { BucketTraits, openFolder, openSettings } from '../buckets.js';
 import { openSnapshots } from '../snapshots.js';
 import { Entries, type View } from './entries.js';
@@ -44,7 +45,7 @@ function Listing({
   );
 }
 
-export function BrowserPage({ params }: PageProps) {
+export function BrowserPage({ params, permissions }: PageProps) {
   const bucket = params.get('bucket') ?? '';
   const folder = params.get('prefix') ?? '';
   const [search, setSearch] = useState('');
@@ -88,6 +89,9 @@ export function BrowserPage({ params }: PageProps) {
       <Header title={name || bucket} above={above} badge={info && <BucketTraits bucket={info} />}>
         {resource.error?.status === 403 && (
           <Button label="Go to a folder" onClick={() => openFolder(bucket, folder)} />
+        )}
+        {permissions.manageKeys && (
+          <Button label="History" onClick={() => openHistory(bucket, folder)} />
         )}
         {info?.owner !== undefined && <OwnerButtons bucket={bucket} />}
         {info?.canWrite && <UploadButtons bucket={bucket} folder={folder} />}

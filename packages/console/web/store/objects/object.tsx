@@ -1,9 +1,10 @@
 import type { ObjectPlacement, ObjectReport } from '../../../src/api/store.js';
 import { useResource } from '../../api.js';
-import { Badge, Card, Header, Loaded, Name, Table } from '../../components/basics.js';
+import { Badge, Button, Card, Header, Loaded, Name, Table } from '../../components/basics.js';
 import { Icon } from '../../components/icon.js';
 import { bytes, count, date, NONE, plural } from '../../format.js';
 import type { PageProps } from '../../router.js';
+import { openHistory } from '../audit.js';
 import { ContainerHealth, Replicas } from '../labels.js';
 import {
   Crumbs,
@@ -17,7 +18,7 @@ import {
 import { type Current, EditButtons } from './object-editors.js';
 import { PreviewCard } from './preview.js';
 
-export function ObjectPage({ params }: PageProps) {
+export function ObjectPage({ params, permissions }: PageProps) {
   const target = { bucket: params.get('bucket') ?? '', key: params.get('key') ?? '' };
   const resource = useResource<ObjectReport>('store/object', target);
   const { data } = resource;
@@ -26,6 +27,9 @@ export function ObjectPage({ params }: PageProps) {
   return (
     <>
       <Header title={name} above={<Crumbs bucket={target.bucket} prefix={folder} />} badge={badge}>
+        {permissions.manageKeys && (
+          <Button label="History" onClick={() => openHistory(target.bucket, target.key)} />
+        )}
         {data?.current && (
           <>
             {(data.bucket.canDelete ?? data.bucket.canWrite) && (

@@ -31,7 +31,7 @@ export const COMMAND_GROUPS: readonly HelpGroup[] = [
   },
   {
     title: 'Check the store',
-    names: ['status', 'safe-to-stop', 'fsck', 'scrub'],
+    names: ['status', 'audit', 'safe-to-stop', 'fsck', 'scrub'],
     example: `${NAME} status --node host1:9854`,
   },
   {
@@ -59,6 +59,7 @@ const ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   server: ['./data', "'/data{1...4}' --console-address :9001"],
   demo: ['', '--coded --console'],
   'import-minio': ['/mnt/minio --dry-run', "'/mnt/minio{1...4}'", '/mnt/minio --verify'],
+  audit: ['photos/2026/cat.jpg --deletions', '--user alice'],
   mb: ['photos', 'archive --redundancy rs-2-1'],
   rb: ['photos'],
   ls: ['', 'photos/2026/ --recursive'],

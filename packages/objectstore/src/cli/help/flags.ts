@@ -8,6 +8,8 @@ const TLS_FLAGS = TLS_FILE_OPTIONS.map(([, flag]) => flag);
 const tlsAs = (name: string): string =>
   `--tls-ca ca.pem --tls-cert ${name}.pem --tls-key ${name}.key`;
 
+const LOG_FLAGS = ['--audit-log', '--audit-webhook', '--access-log', '--log-level'];
+
 const START: readonly HelpGroup[] = [
   {
     title: 'Storage',
@@ -61,8 +63,8 @@ const START: readonly HelpGroup[] = [
   },
   {
     title: 'Metrics and logs',
-    names: ['--metrics-host', '--metrics-port', '--access-log', '--log-level', '--json'],
-    example: `${NAME} start --metrics-host 0.0.0.0 --access-log access.log`,
+    names: ['--metrics-host', '--metrics-port', ...LOG_FLAGS, '--json'],
+    example: `${NAME} start --metrics-host 0.0.0.0 --audit-log audit.log`,
   },
   {
     title: "Apache Ozone's clients",
@@ -101,9 +103,9 @@ const SERVER: readonly HelpGroup[] = [
     example: `${NAME} server /data --declare store.yaml --master-key-file master.key`,
   },
   {
-    title: 'Output',
-    names: ['--json', '--quiet', '--anonymous'],
-    example: `${NAME} server /data --json`,
+    title: 'Logs and output',
+    names: [...LOG_FLAGS, '--json', '--quiet', '--anonymous'],
+    example: `${NAME} server /data --audit-log /var/log/store/audit.log`,
   },
 ];
 

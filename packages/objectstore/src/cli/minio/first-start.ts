@@ -98,6 +98,7 @@ export async function importAtStart(
     s3: { port: 0 },
     console: undefined,
     ozone: undefined,
+    audit: undefined,
     // Buckets that the start declares would take the names of MinIO's.
     buckets: undefined,
     declarations: { webhooks: options.declarations?.webhooks ?? [] },

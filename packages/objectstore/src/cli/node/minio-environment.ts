@@ -10,6 +10,7 @@ import { readTextFile } from '../text-files.js';
 
 const WEBHOOK =
   /^MINIO_NOTIFY_WEBHOOK_(ENABLE|ENDPOINT|AUTH_TOKEN|QUEUE_DIR|QUEUE_LIMIT)(?:_(.+))?$/;
+const AUDIT = /^MINIO_AUDIT_WEBHOOK_(ENABLE|ENDPOINT|AUTH_TOKEN|BATCH_SIZE)(_.+)?$/;
 const SECRET = /^MINIO_(ROOT_USER|ROOT_PASSWORD|ACCESS_KEY|(KMS_)?SECRET_KEY)(_FILE)?$/;
 const OTHER = /^MINIO_(DOMAIN|DEFAULT_BUCKETS|KMS_AUTO_ENCRYPTION|PROMETHEUS_AUTH_TYPE)$/;
 const API = /^MINIO_API_(CORS_ALLOW_ORIGIN|STALE_UPLOADS_EXPIRY)$/;
@@ -85,7 +86,7 @@ export function isAutoEncryptionOn(): boolean {
 export const isBrowserOff = (): boolean => OFF.test(process.env['MINIO_BROWSER']?.trim() ?? '');
 
 /** The list form of a Compose file leaves the quotes in the value. */
-const unquoted = (value: string): string => value.replace(/^(["'])(.*)\1$/, '$2');
+export const unquoted = (value: string): string => value.replace(/^(["'])(.*)\1$/, '$2');
 
 /** The settings that MinIO's variables stand for. Its times may have several parts: `1h30m`. */
 export function minioSettings(): [name: string, value: string][] {
@@ -173,7 +174,7 @@ export function minioDeclarations(): Declarations {
 /** The names of the variables that are set and have no effect. */
 export function ignoredVariables(): string[] {
   const { env } = process;
-  const used = [SECRET, OTHER, API, WEBHOOK];
+  const used = [SECRET, OTHER, API, WEBHOOK, AUDIT];
   // With a key of our own, that of the root user is not stored.
   if (env['MINIO_API_ROOT_ACCESS']?.trim() === (env['KONTIKI_ACCESS_KEY'] ? 'off' : 'on')) {
     used.push(/^MINIO_API_ROOT_ACCESS$/);

@@ -42,6 +42,8 @@ export async function runNode(
   });
   // A parent that started this process with an IPC channel takes it along when it dies.
   process.on('disconnect', () => controller.abort());
+  // The audit log needs no signal after a rotation, and the usual one must not end the node.
+  if (flags.auditLog !== undefined) process.on('SIGHUP', () => undefined);
   let accessLog: ReturnType<typeof openAccessLog> | undefined;
   try {
     const folders = foldersOf(given.directory, given.disks);

@@ -5,6 +5,7 @@ import { createConsoleLogger } from 'kontiki';
 import { badArgument } from 'kontiki/cli';
 import { list, pairs } from '../arguments.js';
 import { expandDrives, policyOfStorageClass, repeatedDisks } from './drive-paths.js';
+import { type AuditFlags, addLogFlags } from './log-flags.js';
 import { TUNING_FLAGS } from './minio-arguments.js';
 import { isBrowserOff, listVariable, loadEnvironmentFile } from './minio-environment.js';
 import type { ListenerFlags } from './server-listeners.js';
@@ -12,6 +13,9 @@ import type { StartFlags } from './start-options.js';
 
 type SharedFlag =
   | 'json'
+  | 'logLevel'
+  | 'accessLog'
+  | keyof AuditFlags
   | 'disk'
   | 'redundancy'
   | 'declare'
@@ -80,7 +84,7 @@ async function serve(
   );
   const { machinePlatform } = await import('../../node/platform.js');
   const { runNode } = await import('./run-node.js');
-  const logger = createConsoleLogger({ level: 'warn', stream: process.stderr });
+  const logger = createConsoleLogger({ level: flags.logLevel, stream: process.stderr });
   const idle = command.options.filter(
     (one) => IDLE_FLAGS.includes(one.name()) && one.attributeName() in flags,
   );
@@ -105,7 +109,6 @@ async function serve(
         void watchDirectories(storage.dir, buckets, node, logger);
     },
     founding: { expiresUploads: true },
-    logLevel: 'warn',
   };
   await runNode(start, undefined, directoryBuckets);
 }
@@ -151,6 +154,7 @@ export function addServerCommand(program: Command, port: (text: string) => numbe
     .addOption(new Option('--compat').hideHelp())
     .addOption(new Option('--no-compat').hideHelp())
     .action(serve);
+  addLogFlags(command);
   for (const name of IDLE_FLAGS) {
     command.addOption(
       new Option(`--${name}${TUNING_FLAGS.includes(name) ? ' <value>' : ''}`).hideHelp(),

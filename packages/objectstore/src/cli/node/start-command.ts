@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
-import { type Command, Option } from 'commander';
-import { LOG_LEVELS } from 'kontiki';
+import type { Command } from 'commander';
 import { addTlsOptions, integer, list, pairs, port, repeated } from '../arguments.js';
 import { repeatedDisks } from './drive-paths.js';
+import { addLogFlags } from './log-flags.js';
 import { addServerCommand } from './server-command.js';
 import type { StartFlags } from './start-options.js';
 
@@ -35,7 +35,6 @@ export function addStartCommand(program: Command): void {
     .option('--s3-domain <domains>', 'domains below which host names are buckets', list)
     .option('--https-cert <file>', 'serve S3 and the console over HTTPS with this PEM chain')
     .option('--https-key <file>', 'the key of --https-cert')
-    .option('--access-log <file>', 'append a line for each S3 request; - is standard output')
     .option('--ozone', "serve Apache Ozone's clients, without authentication")
     .option(
       '--ozone-host <host>',
@@ -67,7 +66,6 @@ export function addStartCommand(program: Command): void {
     .option('--no-console', 'serve no web console')
     .option('--conf <file>', 'read an ozone-site.xml or a properties file; repeatable', repeated)
     .option('--set <name=value>', 'a setting such as scm.containerBytes, or a key of --conf', pairs)
-    .addOption(new Option('--log-level <level>', 'what to log').choices(LOG_LEVELS).default('warn'))
     .option('--json', 'print one line of JSON when the node is ready')
     .action(async (flags: StartFlags) => {
       const { runNode } = await import('./run-node.js');
@@ -75,6 +73,7 @@ export function addStartCommand(program: Command): void {
       const hasOnlyDisks = flags.disk !== undefined && !existsSync(DEFAULT_DIRECTORY);
       await runNode(flags, hasOnlyDisks ? undefined : DEFAULT_DIRECTORY);
     });
+  addLogFlags(command);
   addTlsOptions(command);
   addServerCommand(program, integer(1, 65_529));
 }

@@ -15,6 +15,7 @@ import type { StoreNode } from '../../node/store-node.js';
 import { ROLE_NAMES, type RoleName } from '../../rpc/api/node-api.js';
 import { masterKeysIn, readDeclarations, readTextFile } from '../text-files.js';
 import { portThreadsFor } from './large-machine.js';
+import { type AuditFlags, auditOptionsOf } from './log-flags.js';
 import {
   ignoredVariables,
   isAutoEncryptionOn,
@@ -28,7 +29,7 @@ import {
 import { minioProviders } from './minio-providers.js';
 import { s3SettingsFor } from './s3-defaults.js';
 
-export interface StartFlags extends TlsFiles {
+export interface StartFlags extends TlsFiles, AuditFlags {
   readonly dir?: string;
   readonly disk?: readonly string[];
   readonly zone?: string;
@@ -138,6 +139,7 @@ export function nodeOptionsOf(
       settings: s3SettingsFor(settingsOf('s3'), { ...means, openFiles: openFilesMax() }, logger),
     },
     ozone: ozoneOf(flags, settingsOf('ozone')),
+    audit: auditOptionsOf(flags),
     monitoring: { host: flags.metricsHost, port: flags.metricsPort },
     console: flags.console === false ? undefined : consoleOf(flags),
     om: { settings: settingsOf('om') },

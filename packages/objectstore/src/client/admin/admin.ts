@@ -7,6 +7,7 @@ import type { NodeRef } from '../../model/blocks.js';
 import { cleanCredential } from '../../model/credentials.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import { parseRedundancy, type Redundancy } from '../../model/redundancy.js';
+import { AUDIT_QUERY } from '../../rpc/api/audit-api.js';
 import { describeDoubt } from '../../rpc/api/clock-doubt.js';
 import type { GroupApi } from '../../rpc/api/group-api.js';
 import type { DiskReport } from '../../rpc/api/heartbeat-api.js';
@@ -45,6 +46,7 @@ import { ABORTABLE, type Abortable } from '../object-options.js';
 import { itemsOf, PAGE_SIZE } from '../pages.js';
 import { type ClusterStatus, readStatus } from '../status/status.js';
 import { checkStop, type StopCheck } from '../status/stop-check.js';
+import { type AuditReport, type AuditSearchOptions, searchAudit } from './audit.js';
 import { backUpToDisks, type DiskBackupReport, metadataBackup } from './backup.js';
 import { shortfallOf } from './redundancy.js';
 import { checkDataWithout } from './removal-check.js';
@@ -102,6 +104,12 @@ export class ClusterAdmin {
   async status(options: Abortable = {}): Promise<ClusterStatus> {
     checkOptions('status', options, ABORTABLE);
     return await readStatus(this.#cluster, options.signal);
+  }
+
+  /** Finds recent records of the audit log, on all nodes. */
+  async searchAudit(options: AuditSearchOptions = {}): Promise<AuditReport> {
+    checkOptions('searchAudit', options, { ...AUDIT_QUERY, nodes: texts, signal });
+    return await searchAudit(this.#cluster, options);
   }
 
   /** Checks that every block of every key has its replicas or pieces, and that none has leaked. */

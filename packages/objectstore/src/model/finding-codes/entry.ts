@@ -72,6 +72,8 @@ export interface FindingFields {
   readonly webhook?: string;
   /** How many events wait for `webhook`. */
   readonly events?: number;
+  /** How many audit records `node` has dropped since it started. */
+  readonly records?: number;
 }
 
 /** The guides of the manual to which a finding leads. */
@@ -96,6 +98,7 @@ export type Guide =
   | 'encryption'
   | 'access'
   | 'events'
+  | 'audit-log'
   | 'single-sign-on'
   | 'import-minio';
 

@@ -277,6 +277,14 @@ export const SERVICE_FINDINGS = {
     remedy: 'Run `import-minio --verify --repair`. To do without the rest, run it with `--accept`.',
     guides: ['import-minio'],
   },
+  AuditLogBehind: {
+    severity: 'warning',
+    fields: ['node', 'records'],
+    meaning:
+      "A node cannot write to its audit log's file or webhook, or has lately dropped records.",
+    remedy: 'Repair the receiver, or free space for the file. Records that still wait then follow.',
+    guides: ['audit-log'],
+  },
   WebhookBehind: {
     severity: 'warning',
     fields: ['webhook', 'events'],

@@ -22,6 +22,7 @@ import type { OzoneSettings } from '../../ozone/settings.js';
 import { ROLE_NAMES, type RoleName } from '../../rpc/api/node-api.js';
 import type { S3Settings } from '../../s3/index.js';
 import type { ScmSettings } from '../../scm/index.js';
+import { AUDIT_OPTIONS, type AuditOptions } from './audit-options.js';
 
 /** The options of the OM, the SCM or the datanode. */
 export interface RoleOptions<Settings> {
@@ -170,6 +171,8 @@ export interface NodeOptions {
   readonly ozone?: OzoneOptions | undefined;
   /** Serves `/metrics`, `/livez` and `/readyz`. Default: off. */
   readonly monitoring?: ListenOptions | undefined;
+  /** Records each action of a user that this node serves. Default: off. */
+  readonly audit?: AuditOptions | undefined;
   /** Serves the web console. Default: off. */
   readonly console?: ConsoleOptions | undefined;
   /** Settings of the OM, which holds buckets and keys, and of its Raft server. */
@@ -240,6 +243,7 @@ const NODE_OPTIONS: Readonly<Record<keyof NodeOptions, v.GenericSchema>> = {
       tls: anyObject,
     }),
   ),
+  audit: AUDIT_OPTIONS,
   om: role,
   scm: role,
   datanode: role,

@@ -1,7 +1,9 @@
 import type { Logger } from 'kontiki';
 import type { Connection, RunningConsole, StoreSource } from 'kontiki-console';
 import type { ClusterClient } from '../../client/cluster-client.js';
+import { type AuditNotes, auditEventOf } from '../../console/audit.js';
 import type { Presign } from '../../console/index.js';
+import { type Audit, type AuditEvent, jsonLine, kindOf } from '../../model/audit.js';
 import type { IpRange } from '../../model/ip-ranges.js';
 import { clientOf, parseProxies } from '../../s3/http/client-address.js';
 import { presignDownload } from '../../s3/presign.js';
@@ -18,6 +20,9 @@ export interface ConsoleEnvironment {
   /** Those of the S3 gateway, so that a policy sees the same client in both. */
   readonly trustedProxies?: readonly string[] | undefined;
   readonly autoEncrypt?: boolean | undefined;
+  /** The address of the node itself. */
+  readonly node?: string | undefined;
+  readonly audit?: Audit | undefined;
 }
 
 function browserOf(connection: Connection, proxies: readonly IpRange[]): Connection {
@@ -29,10 +34,19 @@ function browserOf(connection: Connection, proxies: readonly IpRange[]): Connect
   return { ...connection, ...client };
 }
 
+/** The access log has only S3, so the node's own log tells what was changed in the console. */
+function logChange(logger: Logger, event: AuditEvent): void {
+  const { name, error, user, bucket, object, versionId, objects, tags } = event;
+  if (error !== undefined || !logger.isEnabled('info') || /^(read|signIn)$/.test(kindOf(name)))
+    return;
+  const subject = jsonLine({ bucket, object, versionId, objects, ...tags });
+  logger.log('info', `console: ${name} ${subject} by ${user}`);
+}
+
 /** Until the first request, only the console's listener is loaded. */
 export async function startConsole(
   { s3Url, tls: https, ...options }: ConsoleOptions,
-  { client, logger, s3EndpointFor, trustedProxies, autoEncrypt }: ConsoleEnvironment,
+  { client, logger, s3EndpointFor, trustedProxies, autoEncrypt, node, audit }: ConsoleEnvironment,
 ): Promise<RunningConsole> {
   const endpointFor = s3Url === undefined ? s3EndpointFor : () => s3Url;
   const presign: Presign | undefined =
@@ -46,16 +60,28 @@ export async function startConsole(
       }));
   const proxies = parseProxies(trustedProxies);
   const load = async () =>
-    (await import('../../console/index.js')).storeSourceOf(client, { presign, autoEncrypt });
+    (await import('../../console/index.js')).storeSourceOf(client, { presign, autoEncrypt, node });
+  const notes = new WeakMap<Connection, AuditNotes>();
+  const clientFor = (from: Connection) => {
+    if (!notes.has(from)) notes.set(from, {});
+    return { ...browserOf(from, proxies), notes: notes.get(from) };
+  };
   const store: StoreSource = {
     hasPublicGateway: s3Url !== undefined,
     authenticate: async (credentials, timeoutMs, from) =>
-      (await load()).authenticate(credentials, timeoutMs, from && browserOf(from, proxies)),
+      (await load()).authenticate(credentials, timeoutMs, from && clientFor(from)),
     resume: async (token, timeoutMs, from) =>
-      (await load()).resume(token, timeoutMs, browserOf(from, proxies)),
+      (await load()).resume(token, timeoutMs, clientFor(from)),
     listProviders: async () => (await load()).listProviders(),
     beginSignIn: async (...given) => (await load()).beginSignIn(...given),
-    finishSignIn: async (...given) => (await load()).finishSignIn(...given),
+    finishSignIn: async (sealed, query, from) =>
+      (await load()).finishSignIn(sealed, query, from && clientFor(from)),
+    served(request) {
+      const connection = clientFor(request.connection);
+      const event = auditEventOf({ ...request, connection }, connection.notes ?? {});
+      audit?.(event);
+      logChange(logger, event);
+    },
   };
   const { startStoreConsole } = await import('kontiki-console');
   return await startStoreConsole({ ...options, https, store, logger });

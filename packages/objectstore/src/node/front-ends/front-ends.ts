@@ -66,7 +66,7 @@ function stopGateOf(client: ClusterClient, { id, address }: NodeRef): () => Prom
 
 /** Starts the web console, if it is wanted. */
 export async function startWebConsole(
-  { options, record, client, logger, resources }: FrontEndEnvironment,
+  { options, record, client, logger, resources, audit }: FrontEndEnvironment,
   { s3 }: FrontEnds,
 ): Promise<RunningConsole | undefined> {
   if (options.console === undefined) return undefined;
@@ -85,6 +85,8 @@ export async function startWebConsole(
       client,
       logger,
       s3EndpointFor,
+      node: record.address,
+      audit: audit?.record,
       trustedProxies: options.s3?.trustedProxies,
       autoEncrypt: options.s3?.autoEncrypt,
     },

@@ -66,6 +66,7 @@ export async function startOzone(
     rpcPort: rpcPort ?? DEFAULT_OZONE_RPC_PORT,
     grpcPort: grpcPort ?? DEFAULT_OZONE_GRPC_PORT,
     settings: settingsOf(settings),
+    audit: environment.audit?.record,
     metrics,
     runtime,
     logger: withPrefix(logger, 'ozone'),

@@ -4,6 +4,7 @@
  */
 import { type Logger, MetricRegistries } from 'kontiki';
 import { ClusterClient } from '../../client/cluster-client.js';
+import { type Audit, auditLineOf } from '../../model/audit.js';
 import { StoreError } from '../../model/errors.js';
 import { type Batch, Channel, type Handlers } from '../../rpc/channel.js';
 import { Connections } from '../../rpc/control/connections.js';
@@ -113,7 +114,13 @@ export class GatewayThread {
     const { connections, client } = this.#connect({ ...setup, certificates }, drives, logger);
     const accessLog = (line: string): void => channel.notify('accessLog', { line });
     const s3 = { ...setup.s3, tls: certificates.https, ...(setup.hasAccessLog && { accessLog }) };
+    const audit: Audit = (event) => {
+      const timeMs = runtime.clock.wallTimeMs();
+      const origin = { clusterId: setup.cluster.id, node: setup.node.address, timeMs };
+      channel.notify('audit', auditLineOf(event, origin));
+    };
     const gateway = await startGateway(s3, {
+      audit: setup.hasAuditLog ? audit : undefined,
       client,
       logger,
       platform,

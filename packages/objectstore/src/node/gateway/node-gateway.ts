@@ -42,6 +42,7 @@ export async function startNodeGateway(
     spool: directory.mirror.scratch,
     platform: platform.s3,
     team: pool?.team,
+    audit: environment.audit?.record,
   });
   const close = async (): Promise<void> => {
     await Promise.all([pool?.close(), gateway.close()]);
@@ -96,6 +97,7 @@ function poolOf(
       lookUp: ({ args }) => lookUpFor(local, args),
       checkReady: () => health.checkReady?.(),
       isSafeToStop: async () => ({ isSafe: (await health.isSafeToStop?.()) === true }),
+      audit: (entry) => environment.audit?.add(entry),
       accessLog({ line }) {
         try {
           options.s3?.accessLog?.(line);
@@ -119,6 +121,7 @@ function setupOf(
     cluster: { ...cluster, om: client.om.members, scm: client.scm.members },
     s3: { ...s3, port },
     hasAccessLog: accessLog !== undefined,
+    hasAuditLog: options.audit !== undefined,
     transfer: transferSettingsOf(options.transfer),
     raft: { datanode: options.datanode, properties: options.properties },
     diskTimeoutMs: datanodeSettingsOf(options).diskTimeoutMs,

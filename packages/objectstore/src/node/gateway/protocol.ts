@@ -4,6 +4,7 @@ import type { LogLevel, TlsOptions } from 'kontiki';
 import type { Load } from 'kontiki/internal';
 import type { TransferSettings } from '../../client/settings.js';
 import type { SeenStamps } from '../../db/row-stamps.js';
+import type { AuditLine } from '../../model/audit.js';
 import type { NodeRef } from '../../model/blocks.js';
 import type { ClusterDescription } from '../../rpc/api/node-api.js';
 import type { ControlRequest } from '../../rpc/control/control-protocol.js';
@@ -28,6 +29,7 @@ export interface ThreadSetup {
   readonly cluster: ClusterDescription;
   readonly s3: Omit<S3Options, 'accessLog' | 'tls'>;
   readonly hasAccessLog: boolean;
+  readonly hasAuditLog: boolean;
   readonly certificates: Certificates;
   readonly transfer: TransferSettings;
   /** The options from which the settings of the pipelines' clients follow. */
@@ -120,5 +122,6 @@ export interface MainApi extends DatanodeApi {
   isSafeToStop(args: Empty): { readonly isSafe: boolean };
   served(args: RequestRecord): void;
   accessLog(args: { readonly line: string }): void;
+  audit(args: AuditLine): void;
   log(args: LogLine): void;
 }

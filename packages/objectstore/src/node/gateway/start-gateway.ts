@@ -14,7 +14,7 @@ export const DEFAULT_HOST = '127.0.0.1';
 
 /** What differs between the gateway of the main thread and that of another. */
 export interface GatewayContext
-  extends Pick<S3GatewayOptions, 'spool' | 'health' | 'platform' | 'metrics' | 'team'> {
+  extends Pick<S3GatewayOptions, 'spool' | 'health' | 'platform' | 'metrics' | 'team' | 'audit'> {
   readonly client: ClusterClient;
   readonly logger: Logger;
 }

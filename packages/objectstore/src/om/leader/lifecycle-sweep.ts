@@ -12,8 +12,9 @@ import { type Named, type VersionPosition, versionSource } from '../state/source
 import { BUCKETS, type Bucket, type KeyRange, type KeyRow, UPLOADS } from '../state/tables.js';
 import { ABANDONED_UPLOADS_LEVEL, judgeUpload } from '../state/upload-expiry.js';
 import type { UploadName } from '../state/uploads.js';
+import { versionIdOf } from '../state/versions.js';
 import { mustRead, prefixesOf, type Run, RunJudge } from './lifecycle-ranges.js';
-import { isFrozen, type Maintenance } from './maintenance.js';
+import { auditExpiry, isFrozen, type Maintenance } from './maintenance.js';
 import { SweptRanges } from './swept-ranges.js';
 
 const BUCKETS_PER_PAGE = loopSize(100, 2);
@@ -90,7 +91,7 @@ export class LifecycleSweep {
       const page = await work.read((reader) => readVersions(reader, run, judge.position, limit));
       const due = judge.take(page, work.now(), page.length < limit);
       for (let at = 0; at < due.length; at += VERSIONS_PER_ENTRY) {
-        await expire(work, run.bucket, due.slice(at, at + VERSIONS_PER_ENTRY), []);
+        await expire(work, run.bucket, due.slice(at, at + VERSIONS_PER_ENTRY), [], page);
       }
       if (ranges.length > 1 || run.after) await this.#task.step('routine', work.signal);
       if (page.length < limit) return ranges;
@@ -175,6 +176,7 @@ async function expire(
   { volume, name: bucket, id: bucketId }: Bucket,
   versions: readonly DueVersion[],
   uploads: readonly UploadName[],
+  page: readonly Named<KeyRow>[] = [],
 ): Promise<void> {
   const { om, settings, counters, doubt } = work;
   if (versions.length + uploads.length === 0 || doubt() !== undefined) return;
@@ -183,4 +185,18 @@ async function expire(
   const expired = await om.call('applyLifecycle', args);
   counters.lifecycleVersions.increment(expired.versions);
   counters.lifecycleUploads.increment(expired.uploads);
+  if (work.audit === undefined || expired.versions + expired.uploads === 0) return;
+  const rows = new Map(page.map(({ row }) => [row.id, row]));
+  const objects = versions.map(({ key, id, noncurrency }) => {
+    const row = rows.get(id);
+    // The expiry of a current version names none, like a deletion that leaves a marker.
+    const isRemoved = row !== undefined && (noncurrency !== undefined || row.kind === 'marker');
+    return { objectName: key, versionId: isRemoved ? versionIdOf(row) : undefined };
+  });
+  auditExpiry(work, args, {
+    name: versions.length > 0 ? 'ILMExpiry' : 'AbortMultipartUpload',
+    objects: [...objects, ...uploads.map(({ key }) => ({ objectName: key }))].filter(
+      (_, at) => !expired.spared?.includes(at),
+    ),
+  });
 }

@@ -5,7 +5,9 @@ import { loopSize } from '../../common/loop-size.js';
 import { sleep } from '../../common/time.js';
 import { numberKey } from '../../db/keys.js';
 import type { Reader } from '../../db/types.js';
+import type { Audit, AuditEvent } from '../../model/audit.js';
 import { isStoreError } from '../../model/errors.js';
+import { S3_VOLUME } from '../../model/namespace.js';
 import type { ClockDoubt } from '../../rpc/api/om-api.js';
 import type { ScmClient } from '../../rpc/api/scm-api.js';
 import type { ServiceClient } from '../../rpc/control/service.js';
@@ -24,6 +26,7 @@ export interface Maintenance {
   readonly scm: ScmClient;
   readonly settings: OmSettings;
   readonly counters: OmCounters;
+  readonly audit?: Audit | undefined;
   readonly signal: AbortSignal;
   /** The cluster's time, in whole milliseconds. */
   now(): number;
@@ -66,6 +69,17 @@ export async function repeat(
 function mayReclaim({ doubt, settings }: Maintenance): boolean {
   const ageMs = doubt()?.ageMs ?? Number.POSITIVE_INFINITY;
   return ageMs >= Math.max(settings.deletionGraceMs, settings.openKeyMs);
+}
+
+/** Records what the store has deleted by itself, if anything. */
+export function auditExpiry(
+  { audit }: Maintenance,
+  { volume, bucket }: { readonly volume: string; readonly bucket: string },
+  event: Pick<AuditEvent, 'name' | 'objects' | 'tags'>,
+): void {
+  if (!event.objects?.length) return;
+  const name = volume === S3_VOLUME ? bucket : `/${volume}/${bucket}`;
+  audit?.({ ...event, via: 'lifecycle', bucket: name, statusCode: 200, durationMs: 0 });
 }
 
 export function isFrozen(work: Maintenance): boolean {

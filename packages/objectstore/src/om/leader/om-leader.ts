@@ -40,6 +40,7 @@ export interface OmLeaderDependencies {
     readonly isMasterKeyLost?: boolean | undefined;
     readonly postJson?: PostJson | undefined;
     readonly providerIo?: ProviderIo | undefined;
+    readonly audit?: Maintenance['audit'];
     readonly access?: BlockAccess | undefined;
   };
   readonly service: ReplicatedService<OmCommands & InternalCommands, OmQueries>;
@@ -82,6 +83,7 @@ export class OmLeader {
       scm: context.scm,
       settings,
       counters,
+      audit: context.audit,
       signal: leadership.signal,
       read: (body) => service.database.read(body),
       now: () => Math.floor(time.nowMs()),

@@ -5,7 +5,7 @@ import { isStoreError } from '../../model/errors.js';
 import { isTrashHeld, TRASH, type TrashTimes, trashStepOf } from '../methods/trash.js';
 import type { OmSettings } from '../settings.js';
 import { BUCKETS, type Bucket, childKey, ID_LENGTH, KEYS } from '../state/tables.js';
-import type { Maintenance } from './maintenance.js';
+import { auditExpiry, type Maintenance } from './maintenance.js';
 
 /** Undefined while the trash is not to be emptied. */
 export function trashTimesOf(settings: OmSettings): TrashTimes | undefined {
@@ -42,12 +42,17 @@ async function sweepBucket(work: Maintenance, bucket: Bucket, times: TrashTimes)
   for await (const homes of directoriesIn(work, trash.id)) {
     for (const { name: user, row: home } of homes) {
       for await (const entries of directoriesIn(work, home.id)) {
-        const names = entries
-          .filter(({ name, row }) => trashStepOf(name, row, times, work.now()) !== 'keep')
-          .map(({ name }) => name);
+        const steps = new Map(
+          entries.map(({ name, row }) => [name, trashStepOf(name, row, times, work.now())]),
+        );
+        const names = [...steps.keys()].filter((name) => steps.get(name) !== 'keep');
         if (names.length === 0) continue;
         const { deleted } = await work.om.call('emptyTrash', { ...ref, ...times, user, names });
         work.counters.trashCheckpoints.increment(deleted);
+        const objects = names
+          .filter((name) => deleted > 0 && steps.get(name) === 'delete')
+          .map((name) => ({ objectName: `${TRASH}/${user}/${name}` }));
+        auditExpiry(work, ref, { name: 'EmptyTrash', objects, tags: { recursive: 'true' } });
       }
     }
   }

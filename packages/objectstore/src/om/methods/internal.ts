@@ -82,7 +82,12 @@ export interface InternalCommands extends SyncedFileCommands, InternalSnapshotCo
       versions: readonly DueVersion[];
       uploads: readonly UploadName[];
     },
-  ): { versions: number; uploads: number };
+  ): {
+    versions: number;
+    uploads: number;
+    /** From level 5: the positions in `versions`, and then in `uploads`, of those that stay. */
+    spared?: readonly number[];
+  };
   /** Does what is due for these entries of a user's trash. `deleted` counts checkpoints. */
   emptyTrash(args: TrashArgs): { deleted: number };
 }
@@ -177,22 +182,25 @@ export const internalCommands: Commands<InternalCommands> = {
     since: ({ abandonedMs }) => (abandonedMs === undefined ? 1 : ABANDONED_UPLOADS_LEVEL),
     parse: trusted,
     prefetch: (reader, args) => prefetchVersions(reader, args, args.versions),
-    async apply(tx, args, { timeMs }) {
+    async apply(tx, args, { timeMs, level }) {
       const bucket = requireBucket(tx, args);
       const clock = { timeMs, dayMs: args.dayMs, abandonedMs: args.abandonedMs };
       const expired = { versions: 0, uploads: 0 };
       if (tx.get(FROZEN, '') === true) return expired;
-      for (const version of args.versions) {
+      const spared: number[] = [];
+      for (const [at, version] of args.versions.entries()) {
         if (await expireVersion(tx, bucket, version, clock)) expired.versions++;
+        else spared.push(at);
       }
-      for (const name of args.uploads) {
+      for (const [at, name] of args.uploads.entries()) {
         const upload = await tx.load(UPLOADS, uploadKey(bucket, name));
-        if (upload === undefined) continue;
-        if (!(await judgeUpload(tx, bucket, upload, clock)).isDue) continue;
-        await abortUpload(tx, bucket, upload);
-        expired.uploads++;
+        if (upload !== undefined && (await judgeUpload(tx, bucket, upload, clock)).isDue) {
+          await abortUpload(tx, bucket, upload);
+          expired.uploads++;
+        } else spared.push(args.versions.length + at);
       }
-      return expired;
+      // The result is stored, so it must be that of earlier releases while they are members.
+      return level >= 5 && spared.length > 0 ? { ...expired, spared } : expired;
     },
   },
 };

@@ -4,6 +4,7 @@ import { fromErrorRecord, StoreError } from '../../model/errors.js';
 import { CONTROL_LIMITS, type StoreRuntime, transportOf } from '../transport.js';
 import {
   CONTROL_PATH,
+  type ControlCaller,
   type ControlHandler,
   type ControlReply,
   type ControlRequest,
@@ -14,6 +15,8 @@ import {
 export interface ConnectionsOptions {
   readonly tls: TlsOptions | undefined;
   readonly runtime: StoreRuntime;
+  /** The user of a client, for the audit log. */
+  readonly user?: string | undefined;
   /** The node of this process, which is called without the network. */
   readonly local?: { readonly address: string; readonly dispatch: ControlHandler };
 }
@@ -23,18 +26,20 @@ type Settle = (error: unknown, result?: unknown) => void;
 /** The calls to one node's control port. */
 class Connection {
   readonly channel: RpcChannel;
+  readonly #from: ControlCaller;
   readonly #pending = new Map<number, Settle>();
   #stream: ClientStream | undefined;
   #lastId = 0;
 
-  constructor(channel: RpcChannel) {
+  constructor(channel: RpcChannel, from: ControlCaller) {
     this.channel = channel;
+    this.#from = from;
   }
 
   /** Returns a function that abandons the call. */
   send(request: ControlRequest, settle: Settle): () => void {
     const id = ++this.#lastId;
-    const message = encodeJson([id, request]);
+    const message = encodeJson([id, this.#stream ? request : { ...request, from: this.#from }]);
     if (message.length > CONTROL_LIMITS.maxOutboundMessageBytes) {
       throw new StoreError('LimitExceeded', 'the request is larger than 32 MiB: send less at once');
     }
@@ -142,7 +147,9 @@ export class Connections {
     let connection = this.#connections.get(address);
     if (connection === undefined) {
       const options = { tls: this.#tls, limits: CONTROL_LIMITS };
-      connection = new Connection(this.#transport.createChannel(address, options));
+      const { local, user } = this.#options;
+      const from = local ? { isNode: true } : { user };
+      connection = new Connection(this.#transport.createChannel(address, options), from);
       this.#connections.set(address, connection);
     }
     return connection;

@@ -10,6 +10,11 @@ export const CONTROL_PATH = '/kontiki.objectstore.v1.Control/calls';
 
 export type ServiceName = 'node' | 'om' | 'scm';
 
+export interface ControlCaller {
+  readonly isNode?: boolean | undefined;
+  readonly user?: string | undefined;
+}
+
 export interface ControlRequest {
   /** The cluster that the caller means; absent while it does not know it yet. */
   readonly clusterId?: string | undefined;
@@ -17,6 +22,11 @@ export interface ControlRequest {
   readonly method: string;
   readonly requestId: string;
   readonly args: unknown;
+  /**
+   * Only in the first request of a stream: who calls, for the audit log. A node has recorded the
+   * action for which it calls, so its calls have no records.
+   */
+  readonly from?: ControlCaller | undefined;
   /**
    * Only within a process. A query calls it as it reads a row, with the prefix of its table and its
    * key, and without a key as it begins a scan.
@@ -36,6 +46,7 @@ export const parseRequest = parser<[number, ControlRequest]>(
       method: v.string(),
       requestId: v.pipe(v.string(), v.regex(/^[ -~]{1,64}$/)),
       args: v.unknown(),
+      from: v.optional(v.object({ isNode: v.optional(v.boolean()), user: v.optional(v.string()) })),
     }),
   ]),
 );

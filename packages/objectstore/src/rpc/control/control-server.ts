@@ -10,6 +10,7 @@ import { isStoreError, messageOf, StoreError, toErrorRecord } from '../../model/
 import { CONTROL_LIMITS, type StoreRuntime, transportOf } from '../transport.js';
 import {
   CONTROL_PATH,
+  type ControlCaller,
   type ControlHandler,
   type ControlReply,
   type ControlRequest,
@@ -20,12 +21,25 @@ import {
   type ServiceName,
 } from './control-protocol.js';
 
+/** A call of a client that is no node, once it has ended. */
+export interface ServedCall {
+  readonly request: ControlRequest;
+  /** Who the client says it is. A client of 0.4.0 does not say. */
+  readonly user: string | undefined;
+  readonly peer: Pick<ServerStream['peer'], 'remoteAddress' | 'certificateNames'>;
+  readonly result?: unknown;
+  readonly failure?: unknown;
+  readonly durationMs: number;
+}
+
 export interface ControlServerOptions {
   readonly host: string;
   readonly port: number;
   readonly tls: TlsOptions | undefined;
   readonly runtime: StoreRuntime;
   readonly logger: Logger;
+  /** For the audit log. It must not throw. */
+  readonly onServed?: ((call: ServedCall) => void) | undefined;
   /** Undefined until the node belongs to a cluster. */
   clusterId(): string | undefined;
   /** Where to send the callers of a service that does not run here. */
@@ -96,6 +110,7 @@ export class ControlServer {
     let inFlight = 0;
     let isFull = false;
     let isPaused = false;
+    let from: ControlCaller | undefined;
     const regulate = (): void => {
       const shouldPause = isFull || inFlight >= MAX_CALLS_PER_STREAM;
       if (shouldPause === isPaused) return;
@@ -106,7 +121,10 @@ export class ControlServer {
     const answer = async (id: number, request: ControlRequest): Promise<void> => {
       inFlight++;
       regulate();
-      if (!stream.send(await this.#reply(id, request))) isFull = true;
+      from ??= request.from ?? {};
+      const isRecorded = this.#options.onServed !== undefined && !from.isNode;
+      const result = isRecorded ? this.#observe(request, from, stream) : this.dispatch(request);
+      if (!stream.send(await this.#reply(id, request, result))) isFull = true;
       inFlight--;
       regulate();
     };
@@ -131,9 +149,22 @@ export class ControlServer {
     };
   }
 
-  async #reply(id: number, request: ControlRequest): Promise<Uint8Array> {
+  async #observe(request: ControlRequest, { user }: ControlCaller, { peer }: ServerStream) {
+    const { runtime, onServed } = this.#options;
+    const startMs = runtime.clock.nowMs();
+    const end = (outcome: Pick<ServedCall, 'result' | 'failure'>): void =>
+      onServed?.({ request, user, peer, ...outcome, durationMs: runtime.clock.nowMs() - startMs });
+    const result = await this.dispatch(request).catch((failure) => {
+      end({ failure });
+      throw failure;
+    });
+    end({ result });
+    return result;
+  }
+
+  async #reply(id: number, request: ControlRequest, result: Promise<unknown>): Promise<Uint8Array> {
     try {
-      const reply: ControlReply = { result: await this.dispatch(request) };
+      const reply: ControlReply = { result: await result };
       const bytes = encodeJson([id, reply]);
       if (bytes.length <= CONTROL_LIMITS.maxOutboundMessageBytes) return bytes;
       throw new StoreError('LimitExceeded', 'the reply is larger than 32 MiB: ask for less');

@@ -3,6 +3,7 @@ import * as v from 'valibot';
 import { AdminAccess } from '../../client/access/admin-access.js';
 import { IdentityAdmin } from '../../client/access/identity-admin.js';
 import { shown } from '../../model/access/policy-errors.js';
+import { textsOf } from '../../model/audit.js';
 import { type Caller, callerOf, type OmClient } from '../../rpc/api/om-api.js';
 import { commonValuesOf } from '../access.js';
 import { readBody } from '../body/transfer.js';
@@ -48,6 +49,12 @@ export class AdminCall {
 
   parameters(name: string): string[] {
     return this.#call.request.pairs.flatMap(([one, value]) => (one === name ? [value] : []));
+  }
+
+  /** Adds the names from a body to the audit record. */
+  note(facts: Readonly<Record<string, string | boolean | readonly string[]>>): void {
+    const { notes } = this.#call;
+    if (notes) notes.tags = { ...notes.tags, ...textsOf(facts, Object.keys(facts)) };
   }
 
   /** From the parameter `status`. */

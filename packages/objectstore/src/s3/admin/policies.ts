@@ -76,6 +76,7 @@ export async function associatePolicies(
   mode: 'attach' | 'detach',
 ): Promise<Reply> {
   const { policies, user, group } = parseBody(await call.readSecretText(), ASSOCIATION);
+  call.note({ policies, user, group });
   const policyNames = namesIn(policies);
   if (policyNames.length === 0 || (user === '') === (group === '')) {
     throw new AdminError('InvalidArgument', 'name a policy, and either a user or a group');

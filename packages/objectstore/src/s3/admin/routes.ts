@@ -53,6 +53,24 @@ export const ADMIN_ROUTES = new Map<string, AdminRoute>([
   ['GET get-bucket-quota', ['getQuota', getQuota]],
 ]);
 
+/** Those of MinIO's names of its calls that are not the words of their paths. */
+const ACTIONS: Readonly<Record<string, string>> = {
+  info: 'ServerInfo',
+  'user-info': 'GetUserInfo',
+  group: 'GetGroup',
+  groups: 'ListGroups',
+  'idp/builtin/policy/attach': 'AttachPolicy',
+  'idp/builtin/policy/detach': 'DetachPolicy',
+  'idp/builtin/policy-entities': 'ListPolicyMappingEntities',
+};
+
+/** The name of a call in the audit log. */
+export function adminActionOf({ method, key }: Call['request']): string {
+  const path = key.replace(/^admin\/v3\//, '');
+  if (!ADMIN_ROUTES.has(`${method} ${path}`)) return 'Unknown';
+  return ACTIONS[path] ?? path.replace(/(?:^|-)(.)/g, (_, first) => first.toUpperCase());
+}
+
 export async function serveAdmin(call: Call): Promise<Reply> {
   const { method, key, rawPath } = call.request;
   // Later clients try their own version first, and go back to this one after a 426.
@@ -84,6 +102,7 @@ export async function serveAdmin(call: Call): Promise<Reply> {
   } catch (thrown) {
     const error = toAdminError(thrown);
     if (error === undefined) throw thrown;
+    if (call.notes) call.notes.error = error.code;
     return adminErrorReply(error, rawPath, call.exchange.id);
   }
 }

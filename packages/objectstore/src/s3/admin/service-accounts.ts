@@ -70,6 +70,7 @@ export async function addAccount(call: AdminCall): Promise<Reply> {
   const body = await call.readSecretText();
   const given = parseBody(body, NEW_ACCOUNT);
   const parentId = given.targetUser || call.access.ownUser;
+  call.note({ user: parentId });
   const changes = changesOf(
     call,
     { ...given, description: given.description || given.comment },
@@ -77,6 +78,7 @@ export async function addAccount(call: AdminCall): Promise<Reply> {
   );
   const account = { ...changes, ...credentialsOf(call, given) };
   const { id, secret } = await call.identities.createAccount(parentId, account);
+  call.note({ createdKey: id });
   if (changes.limitPolicy) logReading(call, `of ${id}`, changes.limitPolicy);
   const expiration = timeText(changes.expiresMs);
   return await call.secretReply({ credentials: { accessKey: id, secretKey: secret, expiration } });

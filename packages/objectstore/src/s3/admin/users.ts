@@ -63,6 +63,7 @@ export async function setUserStatus(call: AdminCall): Promise<Reply> {
 /** To remove no member means to remove the group. */
 export async function changeMembers(call: AdminCall): Promise<Reply> {
   const { group, members, isRemove } = parseBody(await call.readText(), MEMBERS);
+  call.note({ group, members, isRemove });
   if (!isRemove) await call.identities.addMembers(group, members);
   else if (members.length > 0) await call.identities.removeMembers(group, members);
   else await call.identities.removeGroup(group);

@@ -54,11 +54,14 @@ export async function deleteObjects(call: BucketCall): Promise<Reply> {
   if (objects.length > MAX_KEYS) throw malformedXml(`it must name 1 to ${MAX_KEYS} objects`);
   const keys = objects.map(parseObject);
   const { refusals, allowed } = await judge(call, keys);
+  noteObjects(call, keys, refusals);
   const [first] = refusals;
   // A caller who has nothing to do with the bucket gets a plain refusal.
   const lacksAllRights = allowed.length === 0 && first?.code === 'AccessDenied' && !mayList(call);
   if (lacksAllRights) throw first;
-  const results = (allowed.length === 0 ? [] : await deleteKeys(call, allowed)).values();
+  const deleted = allowed.length === 0 ? [] : await deleteKeys(call, allowed);
+  noteObjects(call, keys, refusals, deleted);
+  const results = deleted.values();
   const entries = keys.map((key, index) => {
     const refusal = refusals[index];
     if (refusal !== undefined) return errorXml(key, refusal);
@@ -66,6 +69,22 @@ export async function deleteObjects(call: BucketCall): Promise<Reply> {
     return result === undefined || (isQuiet && !result.error) ? '' : resultXml(key, result);
   });
   return { xml: root('DeleteResult', entries) };
+}
+
+/** For the logs. `deleted` has the OM's result for each key that is not refused. */
+function noteObjects(
+  { notes }: BucketCall,
+  keys: readonly KeyToDelete[],
+  refusals: readonly (S3Error | undefined)[],
+  deleted: readonly Deleted[] = [],
+): void {
+  if (notes === undefined) return;
+  const results = deleted.values();
+  notes.objects = keys.map(({ key, versionId }, index) => {
+    const failure = refusals[index] ? undefined : results.next().value?.error;
+    const error = refusals[index] ?? (failure && toS3Error(fromErrorRecord(failure)));
+    return { objectName: key, versionId: versionId?.slice(0, 64), error: error?.code };
+  });
 }
 
 /** Each key is decided as it would be alone, until the batch has used its steps (S3-70b). */

@@ -37,6 +37,7 @@ export async function postObject(call: BucketCall): Promise<Reply> {
   const fields = withFileName(form, maxBytes);
   const key = fields.get('key');
   if (!key) throw invalidArgument('key', 'The form needs a key before the file.');
+  if (call.notes) call.notes.key = key;
   if ((fields.get('bucket') ?? bucket.name) !== bucket.name) {
     throw new S3Error('AccessDenied', 'The form names another bucket than the URL.');
   }
@@ -82,6 +83,7 @@ async function authenticateForm(call: BucketCall, fields: Fields): Promise<SizeR
   const session = readSession(id, fields.get('x-amz-security-token'));
   const args = { volume: S3_VOLUME, accessKeyId: session?.parentId ?? id, ...CURRENT };
   const { accessKey } = await om.call('lookup', args);
+  if (call.notes) call.notes.storedKeyId = accessKey?.id;
   [call.accessKey] = authenticate(
     id,
     { accessKey, session },

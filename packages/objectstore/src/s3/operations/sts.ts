@@ -55,6 +55,7 @@ export async function serveSts(call: Call): Promise<Reply> {
   if (action !== WITH_TOKEN && !/^(AssumeRole|GetSessionToken|GetCallerIdentity)$/.test(action)) {
     throw notImplemented(`the action ${JSON.stringify(action.slice(0, 64))} of STS or IAM`);
   }
+  if (call.notes) call.notes.name = action;
   const result =
     action === WITH_TOKEN
       ? await resultForToken(call, parameters)
@@ -77,6 +78,7 @@ async function signerOf(call: Call, body: Buffer): Promise<CallerKey> {
   const session = readSession(id, headers.get('x-amz-security-token'));
   const args = { volume: S3_VOLUME, accessKeyId: session?.parentId ?? id, ...CURRENT };
   const { accessKey } = await services.om.call('lookup', args);
+  if (call.notes) call.notes.storedKeyId = accessKey?.id;
   const nowMs = services.runtime.clock.wallTimeMs();
   const [caller] = authenticate(id, { accessKey, session }, nowMs, (secret) =>
     verifyWith(secret, (one) => credentials.verify(one, nowMs)),
@@ -152,6 +154,7 @@ function termsOf(parameters: Parameters): {
 
 function credentialsXml(call: Call, key: CallerKey, terms: SessionTerms): string {
   const { id, secret, token } = createSession(key, terms, call.services.runtime.random);
+  if (call.notes) call.notes.tags = { createdKey: id };
   const keys = leaf('AccessKeyId', id) + leaf('SecretAccessKey', secret);
   return element(
     'Credentials',

@@ -25,7 +25,7 @@ export const customerKey = (prefix = SSE): Fields => ({
 });
 
 /** The method and the subresource. `k` is an object that exists, and `new` one that does not. */
-const LINES: Record<Operation, string> = {
+export const LINES: Record<Operation, string> = {
   ListBuckets: 'GET service',
   CreateBucket: 'PUT bucket',
   HeadBucket: 'HEAD bucket',
