@@ -2,7 +2,9 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { replaceSharedPool } from 'kontiki/internal';
+import { eventually } from 'kontiki/testing';
 import { MixedCluster } from './mixed-cluster.js';
+import { StreamGroup } from './stream-group.js';
 
 const LARGE = '.'.repeat(40_000);
 
@@ -64,4 +66,30 @@ describe('threads that start and end under the writes of a java client', () => {
       }
     });
   }
+});
+
+describe('threads that start under data streams', () => {
+  it('fail no stream of a java client or server, which stay on their connections', async () => {
+    const group = await StreamGroup.start(['kontiki', 'java', 'kontiki'], true);
+    let count = 0;
+    const put = async (): Promise<void> => {
+      const path = `file-${count++}`;
+      await group.put('java', ['n0', 'n1', 'n2'], path, 1_000_001);
+      await group.expectFile(path, 1_000_001);
+    };
+    const putUntil = (what: string, isTrue: () => boolean) =>
+      eventually(what, () => put().then(isTrue), 120_000);
+    try {
+      await group.lead('n0');
+      await putUntil('bulk traffic', () => pool.flows().length >= 3);
+      machine.isBusy = true;
+      const onThreads = () => pool.flows().filter(({ thread }) => thread !== undefined).length;
+      await putUntil('a move', () => onThreads() >= 3 && onThreads() === pool.flows().length);
+      // A Java server forwards on ten connections in turn, some of which were asked to move.
+      for (let more = 0; more < 12; more++) await put();
+    } finally {
+      machine.isBusy = false;
+      await group.close();
+    }
+  });
 });

@@ -55,7 +55,7 @@ import type { DatanodeSettings } from './settings.js';
 import { Cleanup } from './storage/cleanup.js';
 import { type ContainerEvents, ContainerSet } from './storage/container-set.js';
 import { INDEX_FORMAT, INDEX_RESIDENT } from './storage/rows.js';
-import { PortThreads, type PortThreadsContext } from './threads/port-threads.js';
+import { PortThreads, type PortThreadsContext, pauseMsMaxOf } from './threads/port-threads.js';
 import { BlockDrafts } from './write/drafts.js';
 import { LocalWrites } from './write/local-writes.js';
 import { Pipelines } from './write/pipelines.js';
@@ -129,7 +129,7 @@ export class Datanode implements DatanodeRole {
     const registry = this.raft.metrics.acquireSet(DATANODE_METRICS, node.id, { server: node.id });
     const metrics = registry.instruments(DATANODE_METRICS);
     const files = new OpenFiles(fs, settings.maxOpenFiles, logger);
-    this.#threads = new PortThreads(context, settings);
+    this.#threads = new PortThreads(context, settings, pauseMsMaxOf(this.raft));
     const { buffers, checksums } = this.#threads;
     const tasks = new Tasks(runtime, logger, signal);
     const { scheduler = new Scheduler(runtime) } = context;

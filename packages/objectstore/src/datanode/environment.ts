@@ -21,7 +21,7 @@ export interface Environment {
   readonly queues: DiskQueues;
   readonly files: OpenFiles;
   /** For large reads. */
-  readonly buffers: MessagePool;
+  readonly buffers: Pick<MessagePool, 'lend'>;
   readonly checksums: Checksums;
   /** The block index. */
   readonly index: Database;

@@ -15,10 +15,9 @@ export interface DatanodeSettings {
   /** A disk that has not finished an operation after this long is hung, and is taken out of use. */
   readonly diskTimeoutMs: number;
   /**
-   * The threads for the sockets of each of its three ports, up to 16. With any, one more computes
-   * checksums. `start` and `server` choose 2 on
-   * [a large machine](threads.md#threads-for-the-ports). Without this setting, the threads of the
-   * Raft port follow the load.
+   * A fixed number of threads for the sockets of each of a datanode's three ports, up to 16. With
+   * any, one more computes checksums. 0 keeps all of that on the main thread. When this is not set,
+   * the threads [follow the load](threads.md#threads-for-the-ports).
    */
   readonly portThreads: number;
   /** A checksum thread that has not answered for this long is replaced. */

@@ -16,7 +16,8 @@ import { DUMMY_CONTENT, type RequestType } from '../../protocol/requests.js';
 import { openTransport } from '../../rpc/datastream/open-transport.js';
 import { readStream } from '../../rpc/datastream/read-stream.js';
 import { senderSettingsOf } from '../../rpc/datastream/settings.js';
-import { type ChannelEnvironment, StreamChannel } from '../../rpc/datastream/stream-channel.js';
+import type { ChannelEnvironment } from '../../rpc/datastream/stream-channel.js';
+import { StreamChannels } from '../../rpc/datastream/stream-channels.js';
 import type { DataStreamTransport, OwnedStreamTransport } from '../../rpc/datastream/types.js';
 import type { TlsOptions } from '../../rpc/transport.js';
 import type { AsyncApi } from '../async-api.js';
@@ -46,7 +47,7 @@ export class StreamClient {
   readonly #transport: OwnedStreamTransport;
   readonly #environment: ChannelEnvironment;
   readonly #window: PacketWindow;
-  readonly #channels = new Map<string, StreamChannel>();
+  readonly #channels: StreamChannels;
 
   /** Throws ConfigurationError. */
   constructor(options: StreamClientOptions) {
@@ -56,6 +57,7 @@ export class StreamClient {
     const settings = senderSettingsOf(properties, runtime.random);
     this.#transport = openTransport({ ...options, runtime, logger, listens: false });
     this.#environment = { transport: this.#transport, settings, runtime };
+    this.#channels = new StreamChannels(this.#environment);
     const size = properties.get('raft.client.data-stream.outstanding-requests.max');
     this.#window = new PacketWindow(size);
   }
@@ -75,7 +77,7 @@ export class StreamClient {
     const commits = options.commit ?? !properties.get('raft.datastream.skip.send-forward');
     const outstanding: Outstanding = { onClientClosed: (error) => upload.fail(error) };
     const upload = new Upload({
-      channel: this.#channelTo(primary),
+      channel: this.#channels.channelTo(primary, this.#addressOf(primary)),
       window: this.#window,
       ids: { clientId: core.clientId.bytes, streamId },
       header,
@@ -131,7 +133,7 @@ export class StreamClient {
   }
 
   async close(): Promise<void> {
-    await Promise.all([...this.#channels.values()].map((channel) => channel.close()));
+    await this.#channels.close();
     await this.#transport.close();
   }
 
@@ -173,15 +175,6 @@ export class StreamClient {
         ? `${serverId} is not a member of ${core.groupId}`
         : `${serverId} has no data stream address: set dataStreamAddress in the client's group`,
     );
-  }
-
-  #channelTo(serverId: RaftPeerId): StreamChannel {
-    const address = this.#addressOf(serverId);
-    const name = `${address} ${serverId}`;
-    const channel =
-      this.#channels.get(name) ?? new StreamChannel(serverId, address, this.#environment);
-    this.#channels.set(name, channel);
-    return channel;
   }
 }
 

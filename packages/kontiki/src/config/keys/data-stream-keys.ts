@@ -53,8 +53,8 @@ const STREAM_KEYS = defineKeys('netty data stream', {
   ),
   'raft.netty.dataStream.client.use-epoll': bool('true', EPOLL),
   'raft.netty.dataStream.client.worker-group.size': optionalInt(
-    'Worker threads for the connections of data stream clients, and of servers that forward; the ' +
-      'main thread serves them when not set.',
+    'Worker threads for the connections of data stream clients, and of servers that forward. ' +
+      'When not set, threads follow the bulk traffic.',
     { min: 1, max: 65_536, note: 'at most 256 are started' },
   ),
   'raft.netty.dataStream.client.worker-group.share': bool(
@@ -77,7 +77,8 @@ const STREAM_KEYS = defineKeys('netty data stream', {
   ),
   'raft.netty.dataStream.server.worker-group.size': int(
     '0',
-    'Worker threads that serve data stream connections.',
+    'Worker threads that serve data stream connections. When not set, threads follow the bulk ' +
+      'traffic.',
     { ...POOL, note: '0 is the main thread; at most 256 are started' },
   ),
   'raft.netty.dataStream.server.channel.inactive.grace-period': duration(

@@ -1,3 +1,4 @@
+import type { Timers } from '../../common/runtime.js';
 import { ALIGNED_BYTES_MIN, allocatePageAligned } from '../../runtime/page-aligned.js';
 import { BufferPool } from '../buffer-pool.js';
 
@@ -16,12 +17,17 @@ export function capacityFor(sizeBytes: number): number {
 
 /**
  * A pool of buffers whose sizes are powers of two, so that packets cause no garbage collection.
- * `isShared`: other threads can see the buffers.
+ * `isShared`: other threads can see the buffers. With `timers`, idle buffers are given back.
  */
-export function packetBuffers(isShared = false): BufferPool {
+export function packetBuffers(isShared = false, timers?: Timers): BufferPool {
   const allocate = (capacity: number): Uint8Array => {
     if (capacity >= ALIGNED_BYTES_MIN) return allocatePageAligned(capacity, isShared);
     return Buffer.from(isShared ? new SharedArrayBuffer(capacity) : new ArrayBuffer(capacity));
   };
-  return new BufferPool({ capacityFor, allocate, idleBytesMax: IDLE_BYTES_MAX });
+  return new BufferPool({
+    capacityFor,
+    allocate,
+    idleBytesMax: IDLE_BYTES_MAX,
+    ...(timers && { timers }),
+  });
 }

@@ -26,6 +26,9 @@ const HEAD_BYTES_MAX = { request: 1024, reply: 256 * 1024 } as const;
 
 const SYNC = 0;
 const CLOSE = 1;
+/** Field 1000 of a reply with the value 1, far beyond the fields of Ratis: see `asksToMove`. */
+const MOVE_FIELD = Uint8Array.of(0xc0, 0x3e, 1);
+const MOVE_TAG = 1000 << 3;
 
 /** Names a stream in maps and messages. */
 export function streamKey({ clientId, streamId }: StreamIds): string {
@@ -49,6 +52,7 @@ export function createHead(
     close: false,
     success: false,
     bytesWritten: 0,
+    asksToMove: false,
     commitInfos: NO_BYTES,
   };
 }
@@ -64,7 +68,10 @@ export function encodeHead(head: PacketHead, direction: Direction): Uint8Array {
     numberFieldSize(head.dataLength) +
     (options === 0 ? 0 : 2 + options);
   const replyBytes =
-    numberFieldSize(head.bytesWritten) + (head.success ? 2 : 0) + head.commitInfos.length;
+    numberFieldSize(head.bytesWritten) +
+    (head.success ? 2 : 0) +
+    (head.asksToMove ? MOVE_FIELD.length : 0) +
+    head.commitInfos.length;
   const size = lengthFieldSize(inner) + replyBytes;
   const writer = new Writer(PREFIX_BYTES[direction] + size);
   if (direction === 'request') {
@@ -83,6 +90,7 @@ export function encodeHead(head: PacketHead, direction: Direction): Uint8Array {
   if (head.close) writer.byte(CLOSE);
   writer.numberField(0x10, head.bytesWritten);
   writer.boolField(0x18, head.success);
+  if (head.asksToMove) writer.raw(MOVE_FIELD);
   writer.raw(head.commitInfos);
   return writer.bytes;
 }
@@ -130,6 +138,7 @@ export function decodeHead(
     else if (direction === 'request') reader.skip(tag);
     else if (tag === 0x10) head.bytesWritten = readSize(reader);
     else if (tag === 0x18) head.success = reader.bool();
+    else if (tag === MOVE_TAG) head.asksToMove = reader.bool();
     else reader.skip(tag);
   }
   if (head.clientId.length !== 16) throw new MalformedMessageError('a packet has no client id');

@@ -24,6 +24,7 @@ import { addressOf, isPortProbe, RefusalLog } from '../grpc/refusal-log.js';
 import { parseTarget } from '../grpc/target.js';
 import { ListenError } from '../listen-error.js';
 import { installOnRead } from '../on-read.js';
+import type { HomeSocket } from '../threads/elastic/movable-port.js';
 import { type ClientTlsContext, clientTlsContext, serverContextOptions } from '../tls/contexts.js';
 import { loadTls, type TlsMaterial } from '../tls/material.js';
 import { identityOf, TlsPeer } from '../tls/peer.js';
@@ -51,8 +52,9 @@ export interface SocketTransportOptions {
 }
 
 /** A listener whose socket other threads can copy. */
-export interface SocketServer extends PacketServer {
-  readonly descriptor: number | undefined;
+export interface SocketServer extends PacketServer, HomeSocket {
+  /** Stops accepting, and resolves when the peers have closed all connections. */
+  drain(): Promise<void>;
 }
 
 /** Data streams over TCP or TLS sockets of the calling thread. */
@@ -72,7 +74,7 @@ export class SocketTransport implements OwnedStreamTransport {
     this.#runtime = runtime;
     this.#logger = logger;
     this.#refusals = new RefusalLog(logger, runtime.clock);
-    this.#pool = pool ?? packetBuffers();
+    this.#pool = pool ?? packetBuffers(false, runtime.timers);
   }
 
   connect(options: ConnectOptions, listener: PacketListener): PacketConnection {
@@ -123,7 +125,12 @@ export class SocketTransport implements OwnedStreamTransport {
     const bound = server.address() as AddressInfo;
     return {
       address: { host: bound.address, port: bound.port },
-      descriptor: (server as { _handle?: { fd?: number } })._handle?.fd,
+      get descriptor() {
+        return (server as { _handle?: { fd?: number } })._handle?.fd;
+      },
+      stopAccepting: () => void server.close(),
+      acceptWith: async (socket) => void (await once(server.listen(socket), 'listening')),
+      drain: () => new Promise((resolve) => server.close(() => resolve())),
       close: async () => {
         this.#servers.delete(server);
         server.close();

@@ -41,6 +41,7 @@ export class StreamChannel {
   #unwritten = 0;
   #progressMs = 0;
   #failures = 0;
+  #mustMove = false;
   #reconnect: Timer | undefined;
   #closed: Promise<void> | undefined;
   #onClosed: (() => void) | undefined;
@@ -60,6 +61,11 @@ export class StreamChannel {
 
   get streamCount(): number {
     return this.#receivers.size;
+  }
+
+  /** True if new streams should use another channel, because this one's thread has changed. */
+  get mustMove(): boolean {
+    return this.#mustMove;
   }
 
   /** When a packet was last sent or received. */
@@ -111,13 +117,20 @@ export class StreamChannel {
     const { packetBytesMax } = settings;
     this.#connection = transport.connect(
       { address: this.#address, packetBytesMax },
-      { onPacket: (packet) => this.#onPacket(packet), onClose: (error) => this.#onClose(error) },
+      {
+        onPacket: (packet) => this.#onPacket(packet),
+        onClose: (error) => this.#onClose(error),
+        onMoveRequested: () => {
+          this.#mustMove = true;
+        },
+      },
     );
   }
 
   #onPacket(packet: Packet): void {
     // Only a reply proves a connection: a TLS 1.3 server refuses a client after the handshake.
     this.#failures = 0;
+    this.#mustMove ||= packet.head.asksToMove;
     this.#progressMs = this.environment.runtime.clock.nowMs();
     const receiver = this.#receivers.get(streamKey(packet.head));
     if (receiver === undefined) packet.release();

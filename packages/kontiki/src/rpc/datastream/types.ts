@@ -24,6 +24,8 @@ export interface PacketHead {
   /** Fields of a reply. */
   readonly success: boolean;
   readonly bytesWritten: number;
+  /** Kontiki's own: the server asks for later streams to use a new connection. Ratis ignores it. */
+  readonly asksToMove: boolean;
   /** The `commitInfos` fields as they are on the wire: few readers want them decoded. */
   readonly commitInfos: Uint8Array;
 }
@@ -46,6 +48,8 @@ export interface PacketListener {
   onPacket(packet: Packet): void;
   /** The last call. `error` is undefined after an orderly close by either side. */
   onClose(error: Error | undefined): void;
+  /** Connecting side: later streams should use a new connection. This one keeps working. */
+  onMoveRequested?(): void;
 }
 
 /** @internal */

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import type { FromWorker, ToWorker } from '../datastream/threads/messages.js';
 import type { ServerTraffic } from '../grpc/server-connections.js';
 import type {
   ChannelOptions,
@@ -69,6 +70,10 @@ export const ToThread = {
   /** A server stops accepting, asks all peers to connect again, and closes when they have left. */
   RETIRE_SERVER: 30,
   LIMIT_CONNECTIONS: 31,
+  /** Messages for the data stream sockets of one transport. */
+  DATA_STREAMS: 32,
+  /** That transport has no sockets in the thread any more. */
+  LEAVE_DATA_STREAMS: 33,
 } as const;
 
 export const FromThread = {
@@ -98,6 +103,8 @@ export const FromThread = {
   SERVER_TRAFFIC: 18,
   /** The part of the time since the last report in which the thread did not wait. */
   LOAD: 19,
+  /** Messages from the data stream sockets of one transport. */
+  DATA_STREAMS: 20,
 } as const;
 
 /** Bytes that are copied into the batch or are in shared memory already, or a slab. */
@@ -163,6 +170,8 @@ export type ToThreadRecord =
   | readonly [op: To['REQUEST_MOVE'], server: number, address: string]
   | readonly [op: To['RETIRE_SERVER'], server: number]
   | readonly [op: To['LIMIT_CONNECTIONS'], server: number, connectionsMax: number]
+  | readonly [op: To['DATA_STREAMS'], owner: number, messages: readonly ToWorker[]]
+  | readonly [op: To['LEAVE_DATA_STREAMS'], owner: number]
   | readonly [op: To['ADOPT'], server: number, socket: Socket, address: string];
 
 /** The properties of an incoming stream. */
@@ -192,6 +201,7 @@ export type FromThreadRecord =
   | readonly [op: From['CHANNEL_TRAFFIC'], channel: number, bytesPerSecond: number]
   | readonly [op: From['SERVER_TRAFFIC'], server: number, traffic: ServerTraffic]
   | readonly [op: From['LOAD'], busy: number]
+  | readonly [op: From['DATA_STREAMS'], owner: number, messages: readonly FromWorker[]]
   | readonly [
       op: From['LOG'],
       server: number,

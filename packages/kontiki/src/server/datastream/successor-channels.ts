@@ -1,26 +1,15 @@
 import type { RaftPeer } from '../../protocol/peer.js';
-import { type ChannelEnvironment, StreamChannel } from '../../rpc/datastream/stream-channel.js';
-import { NEVER, Watchdog } from '../../runtime/watchdog.js';
-
-/** A connection that no stream has used for so long is closed. */
-const IDLE_MS = 60_000;
+import type { ChannelEnvironment, StreamChannel } from '../../rpc/datastream/stream-channel.js';
+import { StreamChannels } from '../../rpc/datastream/stream-channels.js';
 
 /** The connections over which a server forwards streams. */
 export class SuccessorChannels {
-  readonly #environment: ChannelEnvironment;
+  readonly #channels: StreamChannels;
   readonly #poolSize: number;
-  readonly #channels = new Map<string, StreamChannel>();
-  readonly #sweeper: Watchdog;
-  #sweptAtMs = 0;
 
   constructor(environment: ChannelEnvironment, poolSize: number) {
-    this.#environment = environment;
+    this.#channels = new StreamChannels(environment);
     this.#poolSize = Math.max(1, poolSize);
-    this.#sweeper = new Watchdog(
-      environment.runtime,
-      () => (this.#channels.size === 0 ? NEVER : this.#sweptAtMs + IDLE_MS),
-      () => this.#sweep(),
-    );
   }
 
   /**
@@ -33,32 +22,13 @@ export class SuccessorChannels {
   channelTo(peer: RaftPeer, depth: number): StreamChannel {
     let best: StreamChannel | undefined;
     for (let i = 0; i < this.#poolSize && best?.streamCount !== 0; i++) {
-      const name = `${depth} ${i} ${peer.dataStreamAddress} ${peer.id}`;
-      const channel = this.#channels.get(name) ?? this.#create(name, peer);
+      const channel = this.#channels.channelTo(peer.id, peer.dataStreamAddress, `${depth} ${i}`);
       if (best === undefined || channel.streamCount < best.streamCount) best = channel;
     }
     return best as StreamChannel;
   }
 
-  async close(): Promise<void> {
-    this.#sweeper.cancel();
-    await Promise.all([...this.#channels.values()].map((channel) => channel.close()));
-  }
-
-  #create(name: string, peer: RaftPeer): StreamChannel {
-    const channel = new StreamChannel(peer.id, peer.dataStreamAddress, this.#environment);
-    this.#channels.set(name, channel);
-    this.#sweeper.arm();
-    return channel;
-  }
-
-  #sweep(): void {
-    this.#sweptAtMs = this.#environment.runtime.clock.nowMs();
-    for (const [name, channel] of this.#channels) {
-      if (channel.streamCount > 0 || channel.lastUsedMs + IDLE_MS > this.#sweptAtMs) continue;
-      this.#channels.delete(name);
-      void channel.close();
-    }
-    this.#sweeper.arm();
+  close(): Promise<void> {
+    return this.#channels.close();
   }
 }

@@ -14,7 +14,6 @@ import type { Founding } from '../../node/startup/bootstrap.js';
 import type { StoreNode } from '../../node/store-node.js';
 import { ROLE_NAMES, type RoleName } from '../../rpc/api/node-api.js';
 import { masterKeysIn, readDeclarations, readTextFile } from '../text-files.js';
-import { portThreadsFor } from './large-machine.js';
 import { type AuditFlags, auditOptionsOf } from './log-flags.js';
 import {
   ignoredVariables,
@@ -106,7 +105,6 @@ export function nodeOptionsOf(
   const properties = Object.fromEntries(entries.filter(([key]) => !SETTING.test(key)));
   const masterKeys = masterKeysOf(flags);
   const means = machineMeans();
-  const portThreads = portThreadsFor(flags, means);
   return {
     directory: flags.dir ?? directoryIn(properties) ?? defaultDirectory,
     disks: flags.disk,
@@ -144,7 +142,7 @@ export function nodeOptionsOf(
     console: flags.console === false ? undefined : consoleOf(flags),
     om: { settings: settingsOf('om') },
     scm: { settings: settingsOf('scm') },
-    datanode: { settings: { ...(portThreads > 0 && { portThreads }), ...settingsOf('datanode') } },
+    datanode: { settings: settingsOf('datanode') },
     transfer: settingsOf('transfer'),
     properties,
     logger,

@@ -1,6 +1,6 @@
-/** The threads that the setting `portThreads` gives a datanode. */
-import type { RpcTransport } from 'kontiki';
-import { MessagePool, ThreadedTransport } from 'kontiki/internal';
+/** The threads for a datanode's ports and checksums: fixed by `portThreads`, or following the load. */
+import type { RaftServer, RpcTransport } from 'kontiki';
+import { MessagePool, sharedPool, ThreadedTransport } from 'kontiki/internal';
 import type { RoleContext } from '../../rpc/role.js';
 import { transportOf } from '../../rpc/transport.js';
 import type { DatanodeSettings } from '../settings.js';
@@ -10,53 +10,66 @@ import { Checksums } from './checksums.js';
 import { MACHINE_CHECKSUMS } from './machine-checksums.js';
 
 export interface PortThreadsContext extends Pick<RoleContext, 'runtime' | 'logger'> {
+  readonly settings?: Partial<DatanodeSettings> | undefined;
   /** Default: Node's worker threads. */
   readonly checksumPlatform?: ChecksumPlatform | undefined;
 }
 
 /**
  * The Raft settings that follow from `portThreads`. If that setting is not given, there are none,
- * and the threads of the Raft port follow the load.
+ * and the threads follow the load.
  */
 export function workerGroupsOf(portThreads: number | undefined): Record<string, string> {
   if (portThreads === undefined) return {};
   const size = `${portThreads}`;
-  const ofRaftPort = {
+  return {
     'raft.grpc.server.worker-group.size': size,
     'raft.grpc.client.worker-group.size': size,
-  };
-  if (portThreads === 0) return ofRaftPort;
-  return {
-    ...ofRaftPort,
     'raft.netty.dataStream.server.worker-group.size': size,
-    'raft.netty.dataStream.client.worker-group.size': size,
-    // The alias, which yields to both of the names that an operator may set.
-    'raft.grpc.server.log-appender.connections': size,
+    ...(portThreads > 0 && {
+      'raft.netty.dataStream.client.worker-group.size': size,
+      // The alias, which yields to both of the names that an operator may set.
+      'raft.grpc.server.log-appender.connections': size,
+    }),
   };
+}
+
+/** The longest pause of the process that is sure to cause no election. */
+export function pauseMsMaxOf({ properties }: RaftServer): number {
+  return properties.get('raft.server.rpc.timeout.min') / 2;
 }
 
 export class PortThreads {
   /** For large reads, and for the copies of `checksums`. */
-  readonly buffers: MessagePool;
+  readonly buffers: Pick<MessagePool, 'lend'>;
   readonly checksums: Checksums;
   /** For the read port. */
   readonly transport: RpcTransport;
   readonly #link: ChecksumLink | undefined;
   readonly #threaded: ThreadedTransport | undefined;
 
-  constructor(context: PortThreadsContext, { portThreads, threadTimeoutMs }: DatanodeSettings) {
+  constructor(context: PortThreadsContext, settings: DatanodeSettings, pauseMsMax: number) {
     const { runtime, logger, checksumPlatform: platform = MACHINE_CHECKSUMS } = context;
-    if (portThreads === 0) {
-      this.buffers = new MessagePool(runtime.timers);
-    } else {
-      this.buffers = MessagePool.sharedPages(runtime.timers);
-      this.#link = new ChecksumLink({ platform, runtime, logger, timeoutMs: threadTimeoutMs });
-    }
-    if (portThreads > 0 && runtime.transport === undefined) {
+    const { portThreads, threadTimeoutMs: timeoutMs } = settings;
+    const hasSockets = runtime.transport === undefined;
+    const followsLoad = hasSockets && context.settings?.portThreads === undefined;
+    const pool = followsLoad ? sharedPool() : undefined;
+    const hasThreads = (): boolean => portThreads > 0 || (pool?.serving.length ?? 0) > 0;
+    const own = new MessagePool(runtime.timers);
+    const shared = MessagePool.sharedPages(runtime.timers);
+    this.buffers = { lend: (length) => (hasThreads() ? shared : own).lend(length) };
+    if (portThreads > 0 || pool !== undefined) {
+      this.#link = new ChecksumLink({ platform, runtime, logger, timeoutMs });
+      const elastic = pool && { pool, clients: false, servers: true, pauseMsMax };
       const sizes = { clientThreads: 0, serverThreads: portThreads };
-      this.#threaded = new ThreadedTransport({ ...sizes, runtime, logger });
+      if (hasSockets)
+        this.#threaded = new ThreadedTransport({ ...sizes, elastic, runtime, logger });
     }
-    this.checksums = new Checksums(this.buffers, this.#link);
+    const link = this.#link;
+    this.checksums = new Checksums(
+      this.buffers,
+      link && { takes: (data) => hasThreads() && link.takes(data), run: (job) => link.run(job) },
+    );
     this.transport = this.#threaded ?? transportOf(runtime, logger);
   }
 

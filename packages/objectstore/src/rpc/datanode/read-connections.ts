@@ -89,6 +89,8 @@ class ReadConnection {
   readonly #pending = new Map<string, Settle>();
   readonly #stallWatch: StallWatch;
   #shared: ClientStream | undefined;
+  /** Earlier shared streams, which end after their last reply. */
+  readonly #moved = new Set<ClientStream>();
   #ownStreams = 0;
   #lastId = 0;
 
@@ -198,17 +200,25 @@ class ReadConnection {
         }
         this.#pending.get(response.traceId ?? '')?.(response);
       },
-      onEnd: (status) => {
-        if (this.#shared === stream) this.#reset(status.message);
+      onMoveRequested: () => {
+        if (this.#shared !== stream) return;
+        this.#shared = undefined;
+        this.#moved.add(stream);
+        stream.halfClose();
+      },
+      onEnd: ({ code, message }) => {
+        const hasFailed = this.#moved.delete(stream) ? code !== 0 : this.#shared === stream;
+        if (hasFailed) this.#reset(message);
       },
     });
     return stream;
   }
 
   #reset(why: string): void {
-    const stream = this.#shared;
+    const streams = [this.#shared, ...this.#moved];
     this.#shared = undefined;
-    stream?.cancel();
+    this.#moved.clear();
+    for (const stream of streams) stream?.cancel();
     for (const settle of [...this.#pending.values()]) settle(this.#unreachable(why));
   }
 

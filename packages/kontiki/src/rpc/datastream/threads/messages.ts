@@ -14,6 +14,8 @@ export type ToWorker =
   | { kind: 'connect'; owner: number; id: number; options: ConnectOptions }
   | { kind: 'listen'; owner: number; id: number; options: ListenOptions; copyOf?: number }
   | { kind: 'closeServer'; id: number }
+  /** The server stops accepting, and closes when its peers have left. */
+  | { kind: 'retireServer'; id: number }
   | { kind: 'send'; id: number; write: number; head: PacketHead; data: Uint8Array[] }
   /** A reply without data, whose sender does not wait to hear that it was written. */
   | { kind: 'sendAhead'; id: number; write: number; head: PacketHead }

@@ -2,7 +2,7 @@ import { messageOf } from '../../../common/errors.js';
 import type { Logger } from '../../../common/logger.js';
 import type { Timer, Timers } from '../../../common/runtime.js';
 import type { PacketServer } from '../types.js';
-import type { ThreadListener } from './stream-thread.js';
+import type { ThreadListener } from './stream-ends.js';
 
 /** The delay before another thread replaces a dead one; doubles after each failure. */
 const FIRST_PAUSE_MS = 100;

@@ -11,7 +11,8 @@ import type {
   PacketListener,
   PacketServer,
 } from '../types.js';
-import { StreamThread, type ThreadListener } from './stream-thread.js';
+import type { StreamEnds, ThreadListener } from './stream-ends.js';
+import { StreamThread } from './stream-thread.js';
 import { ThreadPort } from './thread-port.js';
 
 export interface ThreadTransportOptions extends SocketTransportOptions {
@@ -34,10 +35,11 @@ class ClientThreads {
   }
 
   leastBusy({ logger, runtime }: SocketTransportOptions): StreamThread {
-    this.#threads = this.#threads.filter(({ isAlive }) => isAlive);
-    const [best] = this.#threads.toSorted((a, b) => a.connectionCount - b.connectionCount);
+    this.#threads = this.#threads.filter(({ ends }) => ends.isAlive);
+    const countOf = ({ ends }: StreamThread): number => ends.connectionCount;
+    const [best] = this.#threads.toSorted((a, b) => countOf(a) - countOf(b));
     const isFull = this.#threads.length >= this.size;
-    if (best !== undefined && (isFull || best.connectionCount === 0)) return best;
+    if (best !== undefined && (isFull || countOf(best) === 0)) return best;
     const name = `kontiki-stream-client-${this.#threads.length}`;
     const thread = new StreamThread(name, logger, runtime.timers);
     this.#threads.push(thread);
@@ -63,7 +65,7 @@ export class ThreadTransport implements OwnedStreamTransport {
   readonly #clients: ClientThreads;
   readonly #serverThreads = new Set<StreamThread>();
   /** The threads that know this transport's certificates. */
-  readonly #joined = new Set<StreamThread>();
+  readonly #joined = new Set<StreamEnds>();
   #tls: TlsOptions | undefined;
   #startedCount = 0;
 
@@ -112,11 +114,11 @@ export class ThreadTransport implements OwnedStreamTransport {
   updateTls(tls: TlsOptions): void {
     this.#inline.updateTls(tls);
     this.#tls = tls;
-    for (const thread of this.#joined) thread.post({ kind: 'tls', owner: this.#owner, tls });
+    for (const ends of this.#joined) ends.post({ kind: 'tls', owner: this.#owner, tls });
   }
 
   async close(): Promise<void> {
-    for (const thread of this.#joined) thread.post({ kind: 'leave', owner: this.#owner });
+    for (const ends of this.#joined) ends.post({ kind: 'leave', owner: this.#owner });
     this.#joined.clear();
     const stops = [...this.#serverThreads].map((thread) => thread.stop());
     this.#serverThreads.clear();
@@ -133,12 +135,12 @@ export class ThreadTransport implements OwnedStreamTransport {
     const thread = new StreamThread(name, this.#options.logger, this.#options.runtime.timers);
     const forget = (): void => {
       this.#serverThreads.delete(thread);
-      this.#joined.delete(thread);
+      this.#joined.delete(thread.ends);
     };
     this.#serverThreads.add(thread);
     try {
       const listener = await this.#join(thread).listen(this.#owner, options, accept, copyOf);
-      void listener.ended.then(() => thread.isAlive || forget());
+      void listener.ended.then(() => thread.ends.isAlive || forget());
       return listener;
     } catch (error) {
       await thread.stop();
@@ -147,9 +149,9 @@ export class ThreadTransport implements OwnedStreamTransport {
     }
   }
 
-  #join(thread: StreamThread): StreamThread {
-    if (!this.#joined.has(thread)) thread.post({ kind: 'tls', owner: this.#owner, tls: this.#tls });
-    this.#joined.add(thread);
-    return thread;
+  #join({ ends }: StreamThread): StreamEnds {
+    if (!this.#joined.has(ends)) ends.post({ kind: 'tls', owner: this.#owner, tls: this.#tls });
+    this.#joined.add(ends);
+    return ends;
   }
 }

@@ -22,7 +22,7 @@ async function run(gigabytes: number, pauseMsMax: number, cancelAfter = Number.P
 
 describe('the forks that copy a socket', () => {
   it('are apart by more than their pauses, and continue after a failure', async () => {
-    const events = ['a', '130 ms', 'b', '130 ms', 'c'];
+    const events = ['a', '130 ms', 'b', '130 ms', 'c', '130 ms'];
     assert.deepEqual(await run(1, 75), { events, failure: 'EPERM' });
   });
 
@@ -30,6 +30,21 @@ describe('the forks that copy a socket', () => {
     const { events, failure } = await run(2, 75);
     assert.deepEqual(events, []);
     assert.match(failure ?? '', /about 80 ms, which is more than half of raft.server.rpc.timeout/);
+  });
+
+  it('take turns with those of another port', async () => {
+    const events: string[] = [];
+    const schedule = (_delayMs: number, callback: () => void) => {
+      setImmediate(() => {
+        events.push('gap');
+        callback();
+      });
+    };
+    const context = { runtime: { timers: { schedule } } as Runtime, pauseMsMax: 75 };
+    const port = (name: string) =>
+      runForks([async () => void events.push(name)], context, () => false, 0);
+    await Promise.all([port('a'), port('b')]);
+    assert.deepEqual(events, ['a', 'gap', 'b', 'gap']);
   });
 
   it('end when the server closes', async () => {

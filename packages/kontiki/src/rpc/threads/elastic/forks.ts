@@ -10,6 +10,9 @@ const PAUSE_MS_PER_GB = 40;
 /** The time between two forks, beyond twice their pause, in which heartbeats can be sent. */
 const GAP_MS = 50;
 
+/** Resolves after the latest fork and its gap. All ports of the process take turns. */
+let lastTurn: Promise<void> = Promise.resolve();
+
 /** Waits for all promises, and returns the error of the first one that was rejected. */
 export async function firstFailureOf(all: readonly Promise<void>[]): Promise<Error | undefined> {
   const failure = (await Promise.allSettled(all)).find((result) => result.status === 'rejected');
@@ -35,11 +38,13 @@ export async function runForks(
   }
   const results: Promise<Error | undefined>[] = [];
   for (const step of steps) {
-    if (results.length > 0) {
+    const turn = lastTurn.then(async () => {
+      if (isCancelled()) return;
+      results.push(firstFailureOf([step()]));
       await new Promise<void>((resolve) => runtime.timers.schedule(GAP_MS + 2 * pauseMs, resolve));
-    }
-    if (isCancelled()) break;
-    results.push(firstFailureOf([step()]));
+    });
+    lastTurn = turn;
+    await turn;
   }
   return (await Promise.all(results)).find((failure) => failure !== undefined);
 }

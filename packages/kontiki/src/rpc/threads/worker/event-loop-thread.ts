@@ -1,6 +1,7 @@
 import type { Logger, LogLevel } from '../../../common/logger.js';
-import type { Runtime, Timers } from '../../../common/runtime.js';
+import type { Runtime } from '../../../common/runtime.js';
 import { busyMeter } from '../../../runtime/machine.js';
+import { StreamSockets } from '../../datastream/threads/stream-sockets.js';
 import { GrpcServer } from '../../grpc/server.js';
 import { INBOUND_MEMORY_BYTES } from '../../grpc/server-connections.js';
 import { GrpcTransport } from '../../grpc/transport.js';
@@ -29,11 +30,12 @@ const PACKETS = { messageBytes: 1_024, packetBytes: 8_192, handOver: true };
  * The channels, servers and streams of one event-loop thread. Executes the main thread's records.
  */
 export class EventLoopThread {
-  readonly #timers: Timers;
+  readonly #runtime: Runtime;
   readonly #outbox: Outbox<FromThreadRecord>;
   readonly #streams: SocketStreams;
   readonly #channels: ThreadChannels;
   readonly #servers: ThreadServers;
+  readonly #dataStreams = new Map<number, StreamSockets>();
   readonly #pool: MessagePool;
   readonly #port: BoundedPort;
   readonly #isAborted: Int32Array;
@@ -41,7 +43,7 @@ export class EventLoopThread {
 
   constructor(port: BatchPort, runtime: Runtime, data: ThreadData) {
     const { timers } = runtime;
-    this.#timers = timers;
+    this.#runtime = runtime;
     this.#isAborted = new Int32Array(data.isAborted);
     this.#port = new BoundedPort(port, data.received);
     this.#outbox = new Outbox(this.#port, timers, PACKETS, () => this.#channels.reportStates());
@@ -73,7 +75,7 @@ export class EventLoopThread {
         return false;
       }
       if (record[0] === ToThread.READ_INPUT) {
-        this.#timers.defer(() => this.#outbox.add([FromThread.INPUT_READ]));
+        this.#runtime.timers.defer(() => this.#outbox.add([FromThread.INPUT_READ]));
         continue;
       }
       if (record[0] === ToThread.SERVER) {
@@ -81,6 +83,8 @@ export class EventLoopThread {
       }
       if (record[0] === ToThread.GIVE_BACK) this.#pool.giveBack(record[1]);
       if (record[0] === ToThread.WRITE_OFF) this.#pool.writeOff(record[1]);
+      if (record[0] === ToThread.DATA_STREAMS) this.#dataStreamsOf(record[1]).receive(record[2]);
+      if (record[0] === ToThread.LEAVE_DATA_STREAMS) this.#leaveDataStreams(record[1]);
       this.#streams.execute(record, messages);
       this.#channels.execute(record);
       this.#servers.execute(record);
@@ -95,15 +99,36 @@ export class EventLoopThread {
    * would abort the whole process (docs/platforms.md).
    */
   fail(error: unknown): void {
-    this.#timers.defer(() => {
-      this.#servers.abort();
+    this.#runtime.timers.defer(() => {
+      this.#destroySockets();
       process.removeAllListeners('uncaughtException');
       throw error;
     });
   }
 
-  #abort(): never {
+  #dataStreamsOf(owner: number): StreamSockets {
+    const sockets =
+      this.#dataStreams.get(owner) ??
+      new StreamSockets(
+        { postMessage: (batch) => this.#outbox.add([FromThread.DATA_STREAMS, owner, batch]) },
+        this.#runtime,
+      );
+    this.#dataStreams.set(owner, sockets);
+    return sockets;
+  }
+
+  #leaveDataStreams(owner: number): void {
+    this.#dataStreams.get(owner)?.abort();
+    this.#dataStreams.delete(owner);
+  }
+
+  #destroySockets(): void {
     this.#servers.abort();
+    for (const sockets of this.#dataStreams.values()) sockets.abort();
+  }
+
+  #abort(): never {
+    this.#destroySockets();
     Atomics.store(this.#isAborted, 0, 1);
     Atomics.notify(this.#isAborted, 0);
     process.exit();
