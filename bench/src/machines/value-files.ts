@@ -1,8 +1,9 @@
-import { mkdir } from 'node:fs/promises';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32c } from '@node-rs/crc32';
 import {
   type LogEntry,
+  logDataOf,
   nodeFileSystem,
   type StateMachineDataApi,
   type TransactionContext,
@@ -34,12 +35,16 @@ interface ValueFile {
 /**
  * Stores large values of one size, several to a file, and verifies their checksums. On a disk all
  * files are kept. A tmpfs is too small for that, so there a few files are overwritten in rotation.
+ * A follower may lag by more than those files hold, so each of the load's few distinct values also
+ * gets a file of its own there.
  */
 export class ValueFiles implements StateMachineDataApi {
   readonly borrowsData: boolean;
   readonly #rotatedFiles: number;
   readonly #fs = nodeFileSystem();
   readonly #files = new Map<number, ValueFile>();
+  /** The writes of the files for distinct values, by their checksums. */
+  readonly #distinct = new Map<number, Promise<void>>();
   #directory = '';
   #keepsAll = true;
   #valueBytes = 0;
@@ -63,7 +68,12 @@ export class ValueFiles implements StateMachineDataApi {
   async write(entry: LogEntry, context: TransactionContext): Promise<void> {
     const data = entry.data ?? context.stateMachineData;
     if (data === undefined) return;
-    if (crc32c(data) !== crcIn(context.logData)) throw new Error(`entry ${entry.index} is corrupt`);
+    const crc = crcIn(context.logData);
+    if (crc32c(data) !== crc) throw new Error(`entry ${entry.index} is corrupt`);
+    if (!this.#keepsAll && !this.#distinct.has(crc)) {
+      this.#distinct.set(crc, writeFile(this.#pathOfValue(crc), data));
+      await this.#distinct.get(crc);
+    }
     this.#valueBytes = data.length;
     const file = this.#fileOf(entry.index);
     file.isDirty = true;
@@ -76,6 +86,11 @@ export class ValueFiles implements StateMachineDataApi {
 
   /** For a follower that lags beyond the log's cache. Its `write` verifies the checksum. */
   async read(entry: LogEntry): Promise<Uint8Array> {
+    if (!this.#keepsAll) {
+      const crc = crcIn(logDataOf(entry) ?? new Uint8Array());
+      await this.#distinct.get(crc);
+      return await readFile(this.#pathOfValue(crc));
+    }
     const data = Buffer.allocUnsafe(this.#valueBytes);
     const handle = await this.#fs.open(
       join(this.#directory, `values.${this.#nameOf(entry.index)}`),
@@ -101,6 +116,10 @@ export class ValueFiles implements StateMachineDataApi {
 
   async truncate(_index: number): Promise<void> {
     // The replacing entry overwrites the old one.
+  }
+
+  #pathOfValue(crc: number): string {
+    return join(this.#directory, `value.${crc}`);
   }
 
   #nameOf(index: number): number {
