@@ -1,6 +1,6 @@
 import { Loan } from '../common/loans.js';
 import type { Timers } from '../common/runtime.js';
-import { ALIGNED_BYTES_MIN, allocatePageAligned } from '../runtime/page-aligned.js';
+import { ALIGNED_BYTES_MIN, allocatePageAligned, allocateShared } from '../runtime/page-aligned.js';
 import { BufferPool, roundedCapacity } from './buffer-pool.js';
 import { BufferStock } from './buffer-stock.js';
 
@@ -94,7 +94,7 @@ export class MessagePool {
   #allocate(capacity: number): Uint8Array {
     const isAligned = this.#isPageAligned && capacity >= ALIGNED_BYTES_MIN;
     if (isAligned) return allocatePageAligned(capacity, this.#isShared);
-    if (this.#isShared) return new Uint8Array(new SharedArrayBuffer(capacity));
+    if (this.#isShared) return allocateShared(capacity);
     return Buffer.allocUnsafeSlow(capacity);
   }
 }

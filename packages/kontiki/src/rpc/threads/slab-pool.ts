@@ -1,5 +1,6 @@
 import { type Loan, loanOf } from '../../common/loans.js';
 import { copyInto } from '../../runtime/copy-into.js';
+import { allocateShared } from '../../runtime/page-aligned.js';
 import { BufferPool, roundedCapacity } from '../buffer-pool.js';
 
 export interface Lease {
@@ -33,7 +34,7 @@ export class SlabPool {
   readonly #bySource = new WeakMap<ArrayBufferLike, Slab>();
   readonly #buffers = new BufferPool({
     capacityFor: (length) => roundedCapacity(Math.max(length, SLAB_BYTES_MIN)),
-    allocate: (capacity) => new Uint8Array(new SharedArrayBuffer(capacity)),
+    allocate: allocateShared,
     idleBytesMax: KEPT_BYTES,
   });
   #nextId = 1;
@@ -82,8 +83,9 @@ export class SlabPool {
     if (slab.users > 0) return;
     this.#inUse.delete(id);
     slab.source = undefined;
-    if (slab.loan === undefined) this.#buffers.give(new Uint8Array(slab.memory));
-    else slab.loan.release();
+    const { memory, loan } = slab;
+    if (loan === undefined) this.#buffers.give(new Uint8Array(memory, 0, memory.byteLength));
+    else loan.release();
   }
 }
 
