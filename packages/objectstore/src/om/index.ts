@@ -32,6 +32,7 @@ import { Keyring, storeKeysOf } from './state/keyring.js';
 export { type OmDefinitionOptions, omDefinition } from './definition.js';
 export { OM_METRICS } from './metrics.js';
 export { recountReferences } from './recount.js';
+export { recountUsage } from './recount-usage.js';
 export { keyNameIn, prepareRestoredOm } from './restored.js';
 export { DEFAULT_OM_SETTINGS, type OmSettings } from './settings.js';
 export type { PostJson, ProviderIo };

@@ -15,7 +15,12 @@ import { APPLIED } from '../../db/positions.js';
 import { refuseIfMarked } from '../../db/rebuild.js';
 import { storageOf } from '../../db/storage.js';
 import { StoreError } from '../../model/errors.js';
-import { omDefinition, prepareRestoredOm, recountReferences } from '../../om/index.js';
+import {
+  omDefinition,
+  prepareRestoredOm,
+  recountReferences,
+  recountUsage,
+} from '../../om/index.js';
 import type { OmStatistics } from '../../rpc/api/om-api.js';
 import { decodeJson } from '../../rpc/control/control-protocol.js';
 import { prepareRestoredScm, SCM_DEFINITION } from '../../scm/index.js';
@@ -96,7 +101,9 @@ export async function seed(
   const database = await openDatabase(platform, `${folder}/db`, formatOf(name, platform));
   try {
     if (!isKnownLevel(database.get(LEVEL, '') ?? 1)) throw laterRelease(name);
-    const dropped = missing && name === 'om' ? await recountReferences(database, missing) : [];
+    const isRecounted = missing !== undefined && name === 'om';
+    const dropped = isRecounted ? await recountReferences(database, missing) : [];
+    if (isRecounted) await recountUsage(database);
     const logProblem = log && (await replayLog(definition, database, log));
     const appliedIndex = database.get(APPLIED, '')?.index ?? -1;
     database.write((tx) => {
