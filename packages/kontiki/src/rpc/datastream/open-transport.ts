@@ -59,7 +59,9 @@ export function openTransport(options: OpenTransportOptions): OwnedStreamTranspo
 function fixedTransport(options: OpenTransportOptions): OwnedStreamTransport {
   const { properties, tls, runtime, logger } = options;
   const clientThreads = properties.get('raft.netty.dataStream.client.worker-group.size') ?? 0;
-  const serverThreads = options.listens ? properties.get('raft.netty.dataStream.server.worker-group.size') : 0;
+  const serverThreads = options.listens
+    ? properties.get('raft.netty.dataStream.server.worker-group.size')
+    : 0;
   if (clientThreads + serverThreads === 0) return new SocketTransport({ tls, runtime, logger });
   const isShared = properties.get('raft.netty.dataStream.client.worker-group.share');
   return new ThreadTransport({

@@ -153,8 +153,8 @@ export class ServerConnections {
 
   /**
    * Asks the peer at `address` to connect again, or all peers if there is no address. The streams
-   * of Ratis are ended for that. Any other peer that does not move by itself, such as Kontiki 0.4.0,
-   * keeps its open streams, because it may not retry.
+   * of Ratis are ended for that. Any other peer that does not move by itself, such as Kontiki
+   * 0.4.0, keeps its open streams, because it may not retry.
    */
   requestMove(address?: string): void {
     for (const { http2, identity, isRatis } of this.#connections) {

@@ -1,4 +1,4 @@
-/** The threads for a datanode's ports and checksums: fixed by `portThreads`, or following the load. */
+/** The threads for a datanode's ports and checksums: fixed by `portThreads`, or on demand. */
 import type { RaftServer, RpcTransport } from 'kontiki';
 import { MessagePool, sharedPool, ThreadedTransport } from 'kontiki/internal';
 import type { RoleContext } from '../../rpc/role.js';
