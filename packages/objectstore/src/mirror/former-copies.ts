@@ -39,9 +39,9 @@ export function describeDivergence(node: string, path: string): { what: string; 
     'there are missing from the store, unless other nodes have them. Their metadata is kept in ' +
     path;
   const next = FORMER_COPY.test(basename(path))
-    ? 'To get them back on a single node, follow "Drives that have run apart" in the runbook. ' +
-      'In a cluster, or to go on without them, move that folder out of the store, and keep it'
-    : 'Keep that drive. Once the node can write to it, `status` names a folder and the next step';
+    ? 'To get them back on a single node, follow docs/objectstore/split-brain.md. ' +
+      'In a cluster, or to continue without them, move that folder out of the store, and keep it'
+    : 'Keep that drive. Once the node can write to it, `status` reports a folder and the next step';
   return { what, next };
 }
 

@@ -5,6 +5,7 @@ import type { BestCopy, Found, Refusal } from './startup-decision.js';
 
 const REPAIR_OR_REPLACE =
   'Repair that drive. If the node has never been ready, you can leave it out or replace it';
+const SEE_GUIDE = 'See docs/objectstore/waiting-for-drives.md';
 
 export function errorOf(refusal: Refusal): StoreError {
   switch (refusal.kind) {
@@ -13,7 +14,7 @@ export function errorOf(refusal: Refusal): StoreError {
       const what = `the disks belong to different nodes (${names})`;
       const next =
         'Give each node only its own disks. If all are of one node, which once started before ' +
-        'they were mounted, follow "Drives that were mounted late" in the runbook';
+        'they were mounted, follow docs/objectstore/late-mounts.md';
       return new StoreError('InvalidConfiguration', `${what}. ${next}`);
     }
     case 'clone': {
@@ -73,6 +74,6 @@ export function drivesMissing(
   const why = `They ${best === 'latest' ? 'may ' : ''}have writes that the others lack`;
   const next = `${why}, so mount them. If they are permanently lost, ${command}`;
   const details = { awaitsDrives: true, isMetadataLost: best === 'none' };
-  const advice = [next, ...causes.filter(Boolean)].join('. ');
+  const advice = [next, ...causes.filter(Boolean), SEE_GUIDE].join('. ');
   return withNextStep('Unavailable', what, advice, { details });
 }

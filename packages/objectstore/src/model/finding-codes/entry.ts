@@ -93,6 +93,7 @@ export type Guide =
   | 'freeze'
   | 'clocks'
   | 'drives-apart'
+  | 'differing-copies'
   | 'set-aside'
   | 'erasure-coding'
   | 'encryption'

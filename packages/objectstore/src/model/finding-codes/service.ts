@@ -141,8 +141,8 @@ export const SERVICE_FINDINGS = {
     severity: 'error',
     fields: ['node'],
     meaning: "The copies of a database on a node's drives differ, and no majority of them agrees.",
-    remedy: 'Follow "Copies of the metadata differ" in the runbook.',
-    guides: ['failed-disk'],
+    remedy: 'Stop the clients, freeze the store, and choose the copy that has the right keys.',
+    guides: ['differing-copies'],
   },
   MetadataDiverged: {
     severity: 'error',

@@ -82,7 +82,7 @@ export function mirrorFindings(
   for (const name of disputed) {
     const paths = members.map(({ path }) => path + name).join(', ');
     const what = `the copies of a database on ${node} have different rows: ${paths}`;
-    const next = 'Follow "Copies of the metadata differ" in the runbook';
+    const next = 'Stop the clients, and follow docs/objectstore/differing-copies.md';
     findings.push({ ...finding('MetadataCopiesDiffer', { node }, what, next), blocksRepair: true });
   }
   return findings;
@@ -97,7 +97,7 @@ export function setAsideFinding(node: string, { path, isDiverged }: FormerCopy):
   const what = `${node} keeps metadata that may have changes which its own lacks: ${path}`;
   const next =
     'Its drive was away at a startup, comes from a backup, or had lost its mirror.json. If a ' +
-    'bucket or a key is missing, see "Metadata that was set aside" in the runbook. Otherwise ' +
+    'bucket or a key is missing, follow docs/objectstore/split-brain.md. Otherwise ' +
     'move that folder out of the store';
   return { ...finding('MetadataSetAside', { node, path }, what, next), blocksRepair: true };
 }
