@@ -3,25 +3,34 @@ import { DAY_MS } from '../model/lifecycle.js';
 
 /** The settings of the OM, the role that holds the volumes, buckets and keys. */
 export interface OmSettings {
-  /** How long an open key lasts without a renewal. */
+  /** How long an unfinished upload keeps its blocks after its client has last renewed it. */
   readonly openKeyMs: number;
-  /** The same for Ozone's clients, which cannot renew. */
+  /**
+   * How long an unfinished upload of one of Ozone's clients keeps its blocks. Those clients cannot
+   * renew an upload.
+   */
   readonly longLivedOpenKeyMs: number;
-  /** How long a lease of block ids lasts. */
+  /** How long a lease lasts. A lease is a range of block ids that the OM lends to a writer. */
   readonly leaseMs: number;
   /** How long the blocks of a deleted or overwritten key stay readable. */
   readonly deletionGraceMs: number;
   /** The pause between two rounds of expiry and block deletion. */
   readonly maintenanceIntervalMs: number;
-  /** The rows that one log entry of background work examines. */
+  /** The number of rows that one log entry of background work examines. */
   readonly maintenanceStepRows: number;
-  /** The pause between two lifecycle sweeps; at most half of `dayMs` is used. */
+  /** The pause between two lifecycle sweeps. A value above half of `dayMs` counts as that half. */
   readonly lifecycleIntervalMs: number;
   /** The length of a day in lifecycle rules. */
   readonly dayMs: number;
-  /** Clocks that differ by no more than this agree. `status` names one that is further off. */
+  /**
+   * The largest difference at which two clocks count as agreeing. `status` reports a clock that is
+   * further off.
+   */
   readonly clockToleranceMs: number;
-  /** The only member of an OM holds back deletion when its clock jumps by more than this. */
+  /**
+   * The largest jump of its clock that the only member of an OM accepts. After a larger jump, it
+   * pauses deletion and expiry.
+   */
   readonly clockJumpMs: number;
   /** The smallest size of each part of a multipart upload but the last. */
   readonly minPartBytes: number;
@@ -31,23 +40,41 @@ export interface OmSettings {
   readonly containerCacheMs: number;
   /** How long a call to the SCM may take. */
   readonly scmTimeoutMs: number;
-  /** How often, at most, the members compare their state. Give all members the same value. */
+  /**
+   * How often, at most, the members of the OM compare their state. Give all members the same value.
+   */
   readonly digestIntervalMs?: number;
-  /** How often the metadata is backed up to the disks of the datanodes; 0 turns that off. */
+  /**
+   * How often the metadata is backed up to the disks of the datanodes. 0 turns these backups off.
+   */
   readonly backupIntervalMs?: number;
-  /** How long the bytes of tiny objects gather in the OM before they are moved to blocks. */
+  /** How long the bytes of tiny objects wait in the OM before they are moved to blocks. */
   readonly inlineDelayMs?: number;
-  /** While the OM holds this many such bytes, tiny objects are written to blocks at once. */
+  /**
+   * The most bytes of tiny objects that wait in the OM. Beyond that, tiny objects are written
+   * directly to blocks.
+   */
   readonly maxInlineBytes?: number;
-  /** How long after its writer's last call the lease of a synced file cannot be recovered. */
+  /**
+   * How long after a writer's last call another client must wait to recover the lease of that
+   * writer's synced file.
+   */
   readonly leaseSoftLimitMs?: number;
-  /** How long a checkpoint stays in the trash of Ozone's clients; with 0 it stays for ever. */
+  /** How long a checkpoint stays in the trash of Ozone's clients. With 0, it stays forever. */
   readonly trashIntervalMs?: number;
-  /** How long deleted files gather before they become a checkpoint; 0 means the trash interval. */
+  /**
+   * How often the deleted files in the trash are gathered into a checkpoint. With 0, the interval
+   * is `trashIntervalMs`.
+   */
   readonly trashCheckpointMs?: number;
-  /** How long a multipart upload stays without a new part; 0 is for ever. See also `server`. */
+  /**
+   * How long a multipart upload stays without a new part. With 0, it stays forever. See also
+   * `server`.
+   */
   readonly abandonedUploadMs?: number;
-  /** How long the service accounts of a provider's user work after that user's last sign-in. */
+  /**
+   * How long the service accounts of an OpenID user keep working after that user's last sign-in.
+   */
   readonly signInKeysMs?: number;
 }
 

@@ -8,47 +8,69 @@ export const MAX_PIPELINES_PER_NODE = 40;
 export interface ScmSettings {
   /** The time between the heartbeats of an idle datanode. */
   readonly heartbeatMs: number;
-  /** After this long without a heartbeat, a node gets no new pipelines or copies. */
+  /**
+   * How long a datanode may send no heartbeat before it gets no new pipelines or container copies.
+   */
   readonly silentAfterMs: number;
-  /** After this long, its pipelines are replaced. */
+  /** How long a datanode may send no heartbeat before the SCM replaces its pipelines. */
   readonly staleAfterMs: number;
-  /** After this long, its containers are copied to other nodes. */
+  /**
+   * How long a datanode may send no heartbeat before it counts as dead, and the SCM copies its
+   * containers to other nodes.
+   */
   readonly deadAfterMs: number;
-  /** The pipelines that each node should be a member of, up to 40. */
+  /** The number of pipelines that each datanode should be a member of, up to 40. */
   readonly pipelinesPerNode: number;
-  /** The open containers of each pipeline. */
+  /** The number of open containers in each pipeline. */
   readonly containersPerPipeline: number;
-  /** A container is closed at this size. */
+  /** The size at which a container is closed. */
   readonly containerBytes: number;
-  /** A container is closed at this number of blocks. */
+  /** The number of blocks at which a container is closed. */
   readonly containerBlocks: number;
-  /** A node is full when none of its disks has this much free space. */
+  /** The free space that a datanode needs on at least one disk. With less, the datanode is full. */
   readonly minFreeBytes: number;
-  /** A single node takes uploads even if its full drives make them survive fewer failures. */
+  /**
+   * Whether a single node accepts uploads even if, because of its full drives, they survive fewer
+   * failures than their policy promises.
+   */
   readonly allowsLessProtection?: boolean;
   /** How long the members of a pipeline have to close a container through their log. */
   readonly closeTimeoutMs: number;
-  /** The container copies that one node may receive at a time. */
+  /** The number of container copies that one datanode may receive at a time. */
   readonly syncsPerNode: number;
-  /** The container copies that may run in the cluster at a time. */
+  /** The number of container copies that may run in the whole cluster at a time. */
   readonly syncsInAll: number;
-  /** The pause after a failed copy. It doubles with each failure, up to 64 times. */
+  /**
+   * The pause before a failed container copy is retried. The pause doubles with each failure, up to
+   * 64 times this value.
+   */
   readonly syncRetryMs: number;
   /** How long the remaining replicas must have been intact before an excess one is deleted. */
   readonly trimDelayMs: number;
-  /** Data moves between nodes whose shares of used space differ by more. 100 turns that off. */
+  /**
+   * The difference in used space, in percentage points, above which the balancer moves data between
+   * two nodes. 100 turns the balancer off.
+   */
   readonly balanceThresholdPercent: number;
   /** The average rate at which the balancer moves data to or from one node. */
   readonly balanceBytesPerSecond: number;
-  /** The containers that are converted to another redundancy policy at a time. */
+  /** The number of containers that are converted to another redundancy policy at a time. */
   readonly conversionsInAll?: number;
-  /** An open container that is to be coded is closed when it has not grown for this long. */
+  /** How long an open container must stay unchanged before it is closed for erasure coding. */
   readonly idleCloseMs?: number;
-  /** It must hold this much for that. */
+  /**
+   * The least size at which an idle container is closed for erasure coding. Smaller ones stay open.
+   */
   readonly idleCloseBytes?: number;
-  /** With a single replica, it is closed this long after its first block, whatever its size. */
+  /**
+   * How long after its first block a container with a single replica is closed for erasure coding,
+   * whatever its size.
+   */
   readonly unprotectedCloseMs?: number;
-  /** How often, at most, the members compare their state. Give all members the same value. */
+  /**
+   * How often, at most, the members of the SCM compare their state. Give all members the same
+   * value.
+   */
   readonly digestIntervalMs?: number;
 }
 

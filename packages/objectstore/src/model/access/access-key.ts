@@ -4,37 +4,52 @@ export interface AccessKey {
   readonly id: string;
   /** What S3 clients call the secret access key. */
   readonly secret: string;
-  /** Owns the buckets that the key creates. */
+  /** The user who owns the buckets that the key creates. */
   readonly user: string;
-  /** May use every bucket, and manage access keys and the cluster in the console. */
+  /**
+   * Whether the key may use every bucket, and manage access keys and the cluster in the console.
+   */
   readonly isAdmin?: boolean;
-  /** It may change nothing, whatever its policies allow. */
+  /** Whether the key is forbidden to change anything, whatever its policies allow. */
   readonly isReadOnly?: boolean;
   /** If present, the only buckets that the key may use. */
   readonly buckets?: readonly string[];
-  /** If present, the key may do exactly what it allows, in any user's bucket. */
+  /**
+   * A policy in JSON. If present, the key may do exactly what this policy allows, in any user's
+   * bucket.
+   */
   readonly policy?: string;
-  /** A user that `mc admin` has made: to own a bucket gives it no right. */
+  /**
+   * Set for a user that `mc admin` has created. Such a user gets no rights from owning a bucket.
+   */
   readonly needsPolicy?: boolean;
-  /** The named policies that are attached to it. They allow and deny besides `policy`. */
+  /**
+   * The named policies that are attached to the key. They allow and deny in addition to `policy`.
+   */
   readonly policyNames?: readonly string[];
-  /** It has the named policies of these groups too. */
+  /** The groups whose named policies also apply to the key. */
   readonly groups?: readonly string[];
-  /** It and its service accounts may do nothing. */
+  /** Whether the key and its service accounts are disabled, and so may do nothing. */
   readonly isDisabled?: boolean;
-  /** Of a service account: the key whose rights it has, and with which it is revoked. */
+  /**
+   * The parent key of a service account. The account has its parent's rights, and is revoked with
+   * it.
+   */
   readonly parentId?: string;
-  /** Of a service account. It only narrows what the parent may do. */
+  /** The policy of a service account. This policy can only narrow what the parent key may do. */
   readonly limitPolicy?: string;
-  /** Of a service account. */
+  /** When a service account expires, in milliseconds since the epoch. */
   readonly expiresMs?: number;
   /** A label for people, which need not be unique. */
   readonly name?: string;
   /** Free text about a service account. */
   readonly description?: string;
-  /** When it was created, in milliseconds since the epoch. */
+  /** When the key was created, in milliseconds since the epoch. */
   readonly createdMs: number;
-  /** Of the user of an OpenID provider, who acts only through sessions and service accounts. */
+  /**
+   * Present for the user of an OpenID provider, who acts only through sessions and service
+   * accounts.
+   */
   readonly signIn?: {
     /** The name of the OpenID provider. */
     readonly provider: string;
@@ -46,13 +61,19 @@ export interface AccessKey {
     readonly pausesMs: number;
     /** When the newest token was issued. */
     readonly issuedMs: number;
-    /** Of what that token has claimed. */
+    /** A digest of the claims in the newest token. */
     readonly digest: string;
-    /** A session of the console holds only while this count stays the same. */
+    /**
+     * The number of sign-outs. A session of the console is valid only while this number stays the
+     * same.
+     */
     readonly signOuts: number;
   };
-  /** Of such a user: the values of the `jwt:` keys. Lists of keys leave them out. */
+  /** The values of the `jwt:` condition keys of an OpenID user. Lists of access keys omit them. */
   readonly claims?: Readonly<Record<string, readonly string[]>>;
-  /** Differs from that of an earlier key with the same id. Keys of older releases have none. */
+  /**
+   * A number that distinguishes the key from an earlier key with the same id. Keys of older
+   * releases have none.
+   */
   readonly serial?: number;
 }

@@ -20,11 +20,11 @@ export interface ReplicaReport {
    */
   readonly origin?: string;
   readonly state: ReplicaState;
-  /** A block is unreadable. The others are still served. */
+  /** Whether a block of the replica is unreadable. Its other blocks are still served. */
   readonly isCorrupt?: boolean;
   readonly usedBytes: number;
   readonly blockCount: number;
-  /** A sum over the ids of its blocks, which tells apart two sets of one size. */
+  /** A sum over the ids of the replica's blocks, which distinguishes two sets of the same size. */
   readonly idSum?: number;
   /** The index of the last applied block commit. */
   readonly commitSequenceId: number;
@@ -36,13 +36,13 @@ export interface ReplicaReport {
    * the highest term and index has every acknowledged block. Absent if the log was lost.
    */
   readonly logEnd?: TermIndex;
-  /** Only on a node with several disks. */
+  /** The disk that has the replica. Present only on a node with several disks. */
   readonly diskId?: string;
   /** Present in a shard, whose `origin` is that of its owner. */
   readonly shard?: ShardOf;
-  /** Of a shard: the size of the whole blocks that it has pieces of. */
+  /** The total size of the blocks of which a shard has pieces. */
   readonly wholeBytes?: number;
-  /** That of the last `buildContainer` that succeeded. */
+  /** The source fingerprint of the last `buildContainer` that succeeded. */
   readonly stamp?: number;
 }
 
@@ -61,17 +61,20 @@ export interface DiskReport {
   readonly id: string;
   /** The disk's folder on its node. */
   readonly path: string;
-  /** Earlier releases do not send it. */
+  /** The condition of the disk. Earlier releases do not send it. */
   readonly state?: DiskState;
-  /** The same for the disks of a node that are folders on one drive. */
+  /** Identifies the drive. Disks of a node that are folders on one drive have the same value. */
   readonly device?: string;
-  /** The node cannot tell which drives lie below it, so `device` stands for its file system. */
+  /**
+   * Whether the node cannot tell which drives lie below the disk. If so, `device` stands for the
+   * disk's file system.
+   */
   readonly isDeviceUnknown?: boolean;
-  /** Its share of the size of its file system, at most the setting `diskCapacityBytes`. */
+  /** The disk's share of the size of its file system, at most the setting `diskCapacityBytes`. */
   readonly capacityBytes: number;
-  /** What the store may still use, after the reserve. */
+  /** The space that the store may still use on the disk, after the reserve. */
   readonly freeBytes: number;
-  /** The size of its blocks. */
+  /** The total size of the blocks on the disk. */
   readonly usedBytes: number;
   /** Why the disk cannot be used, for people. */
   readonly failure?: string;
@@ -84,21 +87,32 @@ export interface DiskReport {
     /** The node that the disk belongs to, if that is another one. */
     readonly ownerId?: string;
   };
-  /** It gets no new containers, and those that it has are moved away. */
+  /**
+   * Whether the disk is being emptied. Such a disk gets no new containers, and its containers are
+   * moved away.
+   */
   readonly isEmptying?: boolean;
-  /** Of a disk that is being emptied. A copy of the node's metadata counts as one. */
+  /**
+   * The containers that are left on a disk that is being emptied. A copy of the node's metadata
+   * counts as one.
+   */
   readonly containersLeft?: number;
-  /** Of such a disk: it has data that its node does not account for, and that does not move. */
+  /**
+   * Whether a disk that is being emptied has data that its node does not account for. Such data
+   * does not move.
+   */
   readonly keepsData?: boolean;
 }
 
 export interface PipelineReport {
   readonly id: string;
-  /** This member is the leader, and ready. */
+  /** Whether this member is the pipeline's leader, and ready. */
   readonly isLeader: boolean;
   /** Why the pipeline must be closed: a failed log, a follower that cannot catch up, no leader. */
   readonly failure?: string;
-  /** Of the leader: the members that have lacked a committed entry for some seconds. */
+  /**
+   * The members that have lacked a committed entry for some seconds. Only the leader reports them.
+   */
   readonly laggingIds?: readonly string[];
 }
 
@@ -111,7 +125,7 @@ export interface PipelineReport {
 export interface ReportPage {
   /** Counts the full reports of the node's process. */
   readonly reportId: number;
-  /** From 0. */
+  /** The number of the page, from 0. */
   readonly index: number;
   readonly isLast: boolean;
 }
@@ -124,18 +138,23 @@ export interface PackedReplicas {
 
 export interface Heartbeat {
   readonly node: NodeRef;
-  /** From 2 on, it verifies the other replicas before it deletes an excess one. Default: 1. */
+  /**
+   * From level 2 on, a datanode verifies the other replicas before it deletes an excess one.
+   * Default: 1.
+   */
   readonly level?: number;
-  /** It knows erasure coding. */
+  /** Whether the datanode supports erasure coding. */
   readonly knowsShards?: boolean;
-  /** If it is the cluster's third datanode, the replica count becomes three. */
+  /** Whether the replica count becomes three if this is the cluster's third datanode. */
   readonly raisesReplicas?: boolean;
-  /** Without one, the node stays in the zone that it last named. */
+  /**
+   * The datanode's zone. If this is absent, the datanode stays in the zone that it last reported.
+   */
   readonly zone?: string;
-  /** Changes with each start of the datanode. */
+  /** An id that changes with each startup of the datanode. */
   readonly startId: string;
   readonly disks: readonly DiskReport[];
-  /** All of them, each time. */
+  /** All pipelines of the datanode, in every heartbeat. */
   readonly pipelines: readonly PipelineReport[];
   /**
    * All if `isFullReport`; otherwise those that changed since the last heartbeat that got a reply.
@@ -143,19 +162,19 @@ export interface Heartbeat {
   readonly replicas: readonly ReplicaReport[];
   readonly isFullReport: boolean;
   readonly page?: ReportPage;
-  /** Of a page: more replicas. */
+  /** Further replicas in a page of a full report. */
   readonly packed?: PackedReplicas;
-  /** Replicas that were deleted or lost since then. */
+  /** The replicas that were deleted or lost since the last heartbeat that got a reply. */
   readonly removedContainerIds: readonly number[];
-  /** Some of the replicas that it waits for. Each heartbeat names the next ones. */
+  /** Some of the replicas that the datanode waits for. Each heartbeat lists the next ones. */
   readonly absent?: readonly AbsentReplica[];
   /** Open containers that must be closed, since their disk is full or they are corrupt. */
   readonly closeContainerIds: readonly number[];
   /** The `syncContainer` commands that are queued or running. */
   readonly syncs: readonly { containerId: number; copiedBytes: number }[];
-  /** Those that failed since the last heartbeat that got a reply. */
+  /** The `syncContainer` commands that failed since the last heartbeat that got a reply. */
   readonly failedSyncs: readonly { containerId: number; message: string }[];
-  /** Totals since the start. */
+  /** The totals since the datanode's startup. */
   readonly bytesWritten: number;
   readonly bytesRead: number;
 }
@@ -165,7 +184,10 @@ export interface ContainerHistory {
   readonly origin?: string;
   /** The SCM has every deletion after this one. Absent if it keeps only the pending ones. */
   readonly keptAfter?: number;
-  /** It was closed by force, so that no replica is known to have every acknowledged block. */
+  /**
+   * Whether the container was closed by force, so that no replica is known to have every
+   * acknowledged block.
+   */
   readonly isForced?: boolean;
 }
 

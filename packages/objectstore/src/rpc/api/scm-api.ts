@@ -19,33 +19,39 @@ import type { ScmRecovery } from './recovery-api.js';
 
 /** A datanode, as the leader of the SCM sees it. */
 export interface NodeStatus extends NodeRef {
-  /** Without heartbeats a node becomes `stale`, and later `dead`, when its data is copied. */
+  /**
+   * A datanode without heartbeats becomes `stale`, and later `dead`. The data of a dead one is
+   * copied to other nodes.
+   */
   readonly health: 'healthy' | 'stale' | 'dead';
-  /** How far `node decommission` has got with it. */
+  /** How far `node decommission` has progressed for the datanode. */
   readonly service: 'inService' | 'decommissioning' | 'decommissioned';
-  /** Its rack or site. Absent if it was never given one. */
+  /** The datanode's rack or site. Absent if the datanode was never given one. */
   readonly zone?: string;
-  /** When its maintenance ends, if it is in maintenance. */
+  /** When the datanode's maintenance ends. Absent if it is not in maintenance. */
   readonly maintenanceUntilMs?: number;
-  /** It runs, is in service, and has free space. */
+  /** Whether the datanode is running, is in service, and has free space. */
   readonly takesWrites?: boolean;
-  /** Absent if this leader has not heard from the node. */
+  /** The time since the datanode's last heartbeat. Absent if this leader has had none. */
   readonly lastHeartbeatAgoMs?: number;
-  /** Its disks as it last reported them, with those that have failed. */
+  /** The datanode's disks as it last reported them, including failed ones. */
   readonly disks: readonly DiskReport[];
-  /** The containers of which it has reported a replica or shards. */
+  /** The number of containers of which the datanode has reported a replica or shards. */
   readonly containerCount: number;
-  /** What clients have written to it since it started. */
+  /** The bytes that clients have written to the datanode since it started. */
   readonly bytesWritten: number;
-  /** What it has sent to readers since it started. */
+  /** The bytes that the datanode has sent to readers since it started. */
   readonly bytesRead: number;
 }
 
 /** A pipeline, as the leader of the SCM sees it. */
 export interface PipelineStatus extends Pipeline {
-  /** It is `allocated` until all members have joined and one leads, and `closing` once retired. */
+  /**
+   * A pipeline is `allocated` until all members have joined and one leads, then `open`, and
+   * `closing` once it is retired.
+   */
   readonly state: 'allocated' | 'open' | 'closing';
-  /** Its containers that take new blocks. */
+  /** The number of the pipeline's containers that accept new blocks. */
   readonly openContainers: number;
 }
 
@@ -59,19 +65,21 @@ export interface ContainerStatus {
   readonly pendingDeletions: number;
   readonly replicas: readonly (ReplicaReport & { node: NodeRef; isAlive: boolean })[];
   readonly coding?: ContainerCoding;
-  /** Of all its shard sets. */
+  /** The shards of all of the container's shard sets. */
   readonly shards?: readonly (ReplicaReport & { node: NodeRef; isAlive: boolean })[];
 }
 
 /** The progress of the moves that even out the used space of the datanodes. */
 export interface BalancerStatus {
-  /** It is `paused` while the store is frozen, and while replicas are repaired. */
+  /** The balancer is `paused` while the store is frozen, and while replicas are being repaired. */
   readonly state: 'idle' | 'moving' | 'paused' | 'off';
-  /** The replicas that are on their way to another node. */
+  /** The number of replicas that are being moved to another node. */
   readonly moves: number;
-  /** The whole size of the replicas in `moves`, with what is already copied. */
+  /**
+   * The total size of the replicas that are being moved, including what has already been copied.
+   */
   readonly movingBytes: number;
-  /** The share of used space on the fullest node, less that on the emptiest. */
+  /** The used percentage of the fullest node, minus that of the emptiest node. */
   readonly spreadPercent: number;
 }
 
@@ -79,32 +87,38 @@ export interface BalancerStatus {
 export interface StorageStatus {
   /** The replica count of data that is not coded. */
   readonly replicas: number;
-  /** All datanodes that the SCM knows, dead ones too, in the order of their addresses. */
+  /** All datanodes that the SCM knows, including dead ones, in the order of their addresses. */
   readonly nodes: readonly NodeStatus[];
-  /** The Raft groups of datanodes, with those that are not open yet or are closing. */
+  /** The Raft groups of datanodes, including those that are not open yet or are closing. */
   readonly pipelines: readonly PipelineStatus[];
   /** How many containers there are, in all and in each condition. */
   readonly containers: {
     /** All containers that the SCM has a record of. */
     readonly total: number;
-    /** They take new blocks. */
+    /** The containers that accept new blocks. */
     readonly open: number;
-    /** They have too few intact replicas or shards on nodes in service. */
+    /** The containers with too few intact replicas or shards on nodes in service. */
     readonly underReplicated: number;
-    /** They have more replicas or shards than their policy asks for. */
+    /** The containers with more replicas or shards than their policy asks for. */
     readonly overReplicated: number;
-    /** The running nodes have no replica of them, or too few shards. */
+    /** The containers of which the running nodes have no replica, or too few shards. */
     readonly missing: number;
-    /** Their replicas could be in more zones. */
+    /** The containers whose replicas could be spread over more zones. */
     readonly misplaced?: number;
   };
-  /** The intact replicas of the container that has the fewest. Absent until all are reviewed. */
+  /**
+   * The lowest number of intact replicas that any container has. Absent until the SCM has reviewed
+   * all containers.
+   */
   readonly fewestReplicas?: number;
-  /** `soleContainers` have no intact replica in another zone. Absent until all are reviewed. */
+  /**
+   * For each zone, the containers that have no intact replica in another zone. Absent until the SCM
+   * has reviewed all containers.
+   */
   readonly zones?: readonly { readonly name: string; readonly soleContainers: number }[];
   /** The moves that even out the used space of the datanodes. */
   readonly balancer?: BalancerStatus;
-  /** Absent in 0.1.0. */
+  /** The redundancy policies, and the progress of conversions. Absent in 0.1.0. */
   readonly redundancy?: RedundancyStatus;
   /** The copies that are in progress, each with the node that makes it. */
   readonly repairs: readonly {
@@ -117,11 +131,14 @@ export interface StorageStatus {
     /** The size of the container or the shard, and never less than `copiedBytes`. */
     totalBytes: number;
   }[];
-  /** Blocks that wait to be deleted on the datanodes. */
+  /** The number of blocks that wait to be deleted on the datanodes. */
   readonly pendingDeletions: number;
-  /** No block or replica is deleted until `unfreeze`. */
+  /** Whether the store is frozen. If so, no block or replica is deleted until `unfreeze`. */
   readonly isFrozen?: boolean;
-  /** Containers that have yet to be compared with the keys, after a restart or a repair. */
+  /**
+   * The number of containers that must still be compared with the keys, after a restart or a
+   * repair.
+   */
   readonly pendingAudits?: number;
   /** The problems that the SCM sees. The cluster's status adds those of other sources. */
   readonly findings: readonly Finding[];
@@ -139,7 +156,10 @@ export interface ScmApi extends ScmRecovery {
   writableContainers(args: { exclude?: Exclusions; wish?: WriteWish }): {
     containers: readonly { containerId: number; pipeline: Pipeline }[];
   };
-  /** Up to 1,000. Fails with `Unavailable` while a new leader still waits for reports. */
+  /**
+   * Locates up to 1,000 containers. Fails with `Unavailable` while a new leader still waits for
+   * reports.
+   */
   locateContainers(args: { containerIds: readonly number[] }): {
     locations: readonly ContainerLocation[];
   };
@@ -169,7 +189,10 @@ export interface ScmApi extends ScmRecovery {
   };
   /** `lostBlocks` are used by keys, and held by no running node. */
   finishAudit(args: { containerId: number; auditId: number; lostBlocks: number }): Empty;
-  /** Those of up to 10,000 containers that the SCM has no record of, or has deleted. */
+  /**
+   * Takes up to 10,000 container ids, and returns those that the SCM has no record of, or has
+   * deleted.
+   */
   findUnknown(args: { containerIds: readonly number[] }): { containerIds: readonly number[] };
   /** Moves the node's data away. Refused if too few nodes would remain. */
   decommissionNode(args: { nodeId: string }): Empty;
