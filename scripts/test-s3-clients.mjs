@@ -44,6 +44,7 @@ const CLIENTS = {
   chromium: { test: 'chromium' },
   mc: { ...MC, helpers: [NGINX], test: 'mc' },
   'mc-admin': { ...MC, helpers: [MINIO], test: 'mc-admin' },
+  'minio-extensions': { ...MC, helpers: [MINIO], test: 'minio-extensions' },
   'minio-py-admin': { ...MINIO_PYTHON, helpers: [MINIO], test: 'minio-py-admin' },
   'minio-js': { npm: ['minio@8.0.7'], helpers: [NGINX], test: 'minio-js' },
   'minio-py': { ...MINIO_PYTHON, helpers: [NGINX], test: 'minio-py' },

@@ -57,6 +57,23 @@ const IS_MULTIPART = 64;
 const HAS_PARTS = 128;
 const IS_FULL_OBJECT = 512;
 
+const HTTP_DATE = /^[a-z]{3}, +(\d\d?) ([a-z]{3}) (\d\d|\d{4}) (\d\d?:\d\d:\d\d)(?:\.\d+)? GMT$/i;
+
+/** MinIO sends `Expires` only if it is a date in one of these forms, and then in the usual one. */
+function servedExpiry(stored: string): string {
+  const [, day, month, year = '', time] = HTTP_DATE.exec(stored) ?? [];
+  const century = year.length === 4 ? '' : Number(year) < 69 ? '20' : '19';
+  const date = new Date(`${day} ${month} ${century}${year} ${time} GMT`);
+  return date.getUTCDate() === Number(day) ? date.toUTCString() : '';
+}
+
+/** The stored headers as MinIO's replies have them. */
+export function asServed(stored: Pairs): Pairs {
+  return stored
+    .map(([name, value]) => [name, name === 'expires' ? servedExpiry(value) : value] as const)
+    .filter(([name, value]) => value !== '' && (name !== STORAGE_CLASS || value !== 'STANDARD'));
+}
+
 /** Throws `unreadable` if the version cannot be imported as it is. */
 export function describeVersion(
   name: ObjectName,
@@ -68,15 +85,13 @@ export function describeVersion(
   if (obstacle !== undefined) throw unreadable(obstacle);
   if (version.isMarker) return { version, fields: {}, partChecksums: [], dropped: [] };
   const { metadata } = version;
-  const headers: [string, string][] = [];
+  const headers: Pairs[number][] = [];
   const own: [string, string][] = [];
   const dropped: string[] = [];
   for (const [name, value] of [...metadata].sort(([a], [b]) => (a < b ? -1 : 1))) {
     if (name.startsWith(USER)) own.push([name.slice(USER.length), value]);
     else if (STORED_HEADERS.has(name) || name === STORAGE_CLASS) {
-      if (value !== '' && (name !== STORAGE_CLASS || value !== 'STANDARD')) {
-        headers.push([name, value]);
-      }
+      headers.push(...asServed([[name, value]]));
     } else if (!CONSUMED.some((one) => one.test(name)) && value !== '') dropped.push(name);
   }
   const tags = tagsOf(metadata.get('x-amz-tagging') ?? '');

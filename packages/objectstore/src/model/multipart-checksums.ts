@@ -3,7 +3,21 @@ import { createHash } from 'node:crypto';
 import { crc32, crc32c } from './crc.js';
 import type { ChecksumAlgorithm, ChecksumType, ObjectChecksum, PartInfo } from './namespace.js';
 
-export const CHECKSUM_BYTES = { CRC32: 4, CRC32C: 4, CRC64NVME: 8, SHA1: 20, SHA256: 32 } as const;
+const FIRST_BYTES = { CRC32: 4, CRC32C: 4, CRC64NVME: 8, SHA1: 20, SHA256: 32 };
+const LATER_BYTES = { SHA512: 64, MD5: 16, XXHASH64: 8, XXHASH3: 8, XXHASH128: 16 };
+
+export const CHECKSUM_BYTES: Readonly<Record<ChecksumAlgorithm, number>> = {
+  ...FIRST_BYTES,
+  ...LATER_BYTES,
+};
+export const ALGORITHMS = Object.keys(CHECKSUM_BYTES) as readonly ChecksumAlgorithm[];
+
+/** The level of the store from which its members know the algorithm. */
+export const levelOfAlgorithm = (algorithm: ChecksumAlgorithm | undefined): number =>
+  algorithm !== undefined && algorithm in LATER_BYTES ? 5 : 1;
+
+/** These need WebAssembly, so a gateway combines them, and not the OM while it applies its log. */
+export const isXxHash = (algorithm: ChecksumAlgorithm): boolean => algorithm.startsWith('XXHASH');
 
 /** Reflected: the highest bit is the coefficient of x^0. */
 const POLYNOMIALS: Partial<Record<ChecksumAlgorithm, bigint>> = {
@@ -26,12 +40,13 @@ export function multipartEtag(parts: readonly Pick<PartInfo, 'etag'>[]): string 
   return `${hash.digest('hex')}-${parts.length}`;
 }
 
-/** Undefined if a part lacks a checksum of this algorithm, which must support the type. */
+/** Undefined for an xxHash, and if a part lacks this algorithm, which must support the type. */
 export function multipartChecksum(
   algorithm: ChecksumAlgorithm,
   type: ChecksumType,
   parts: readonly PartInfo[],
 ): ObjectChecksum | undefined {
+  if (isXxHash(algorithm)) return undefined;
   const partDigests: PartDigest[] = [];
   for (const { checksum, size } of parts) {
     if (checksum?.algorithm !== algorithm) return undefined;
@@ -54,7 +69,7 @@ interface PartDigest {
 }
 
 function digestOf(algorithm: ChecksumAlgorithm, bytes: Buffer): Buffer {
-  if (algorithm.startsWith('SHA')) return createHash(algorithm).update(bytes).digest();
+  if (!algorithm.startsWith('CRC')) return createHash(algorithm).update(bytes).digest();
   return bigEndian(BigInt(algorithm === 'CRC32' ? crc32(bytes) : crc32c(bytes)), 4);
 }
 

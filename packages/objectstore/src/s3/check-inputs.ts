@@ -3,6 +3,7 @@ import { isEmptyChecksum, isPresigned, isUrlParameter } from './auth/index.js';
 import { invalidArgument, notImplemented, S3Error } from './errors.js';
 import type { Headers, S3Request } from './http/request.js';
 import { INPUTS, type Inputs, type OperationName } from './inputs.js';
+import { checkMinioHeader, checkMinioParameter } from './minio-extensions.js';
 import { refuseUnsupported } from './unsupported.js';
 
 /** The headers outside `x-amz-` that make a request conditional or partial, or another request. */
@@ -16,6 +17,7 @@ const STANDARD_HEADERS = new Set([
   'content-range',
   'x-http-method-override',
 ]);
+const MAY_BE_MINIOS = /^x-(minio-|amz-meta-snowball-)/;
 const FAMILIES = ['x-amz-meta-', 'x-amz-checksum-'];
 /** For these, empty is a value: no text, no tags, no token, and in a read no match. */
 const MAY_BE_EMPTY = /^(x-amz-(meta-.*|tagging|security-token|user-agent)$|(?!x-amz-))/;
@@ -43,13 +45,15 @@ const NO_LISTING = /^(x-amz-.*|events|ping|suffix|query|search|action|versions|u
 const MISSPELT_FOR_READS = /^(version[-_]?id$|part[-_]?number$|upload[-_]?id$|response-|x-amz-)/i;
 
 export function hasMeaning(header: string): boolean {
-  return header.startsWith('x-amz-') || STANDARD_HEADERS.has(header);
+  return (
+    header.startsWith('x-amz-') || header.startsWith('x-minio-') || STANDARD_HEADERS.has(header)
+  );
 }
 
 export function checkInputs(name: OperationName, request: S3Request, subresource?: string): void {
   const isRead = request.method === 'GET' || request.method === 'HEAD';
   checkParameters(name, request, subresource);
-  checkHeaders(name, INPUTS[name], request.headers, isRead);
+  checkHeaders(name, INPUTS[name], request.headers, isRead, request);
 }
 
 function checkParameters(
@@ -65,6 +69,7 @@ function checkParameters(
       if (query.get(name) === value || name === 'events') continue;
       throw invalidArgument(name, `The parameter ${name} has two values. Give it once.`);
     }
+    checkMinioParameter(name);
     if (isWithoutEffect(operation, name, value)) continue;
     if (KNOWN_SPELLINGS.has(spellingOf(name))) {
       throw invalidArgument(name, `${operation} does not take the parameter ${name}.`);
@@ -87,7 +92,7 @@ function isWithoutEffect(operation: OperationName, name: string, value: string):
 }
 
 /**
- * An `x-amz-` header that no operation declares may be newer than this code. Only a read ignores
+ * An `x-amz-` or `x-minio-` header that is unknown may be newer than this code. Only a read ignores
  * it, because a read cannot do harm.
  */
 export function checkHeaders(
@@ -95,6 +100,7 @@ export function checkHeaders(
   inputs: Inputs,
   headers: Headers,
   isRead: boolean,
+  request?: S3Request,
 ): void {
   for (const [name, value] of headers) {
     if (name === 'transfer-encoding' && value.toLowerCase() !== 'chunked') {
@@ -102,6 +108,7 @@ export function checkHeaders(
     }
     if (!hasMeaning(name)) continue;
     refuseUnsupported(name, value);
+    if (MAY_BE_MINIOS.test(name) && checkMinioHeader(name, value, request)) continue;
     const family = FAMILIES.find((prefix) => name.startsWith(prefix));
     if (inputs.headers.has(name) || (family !== undefined && inputs.headers.has(`${family}*`))) {
       if (value !== '' || MAY_BE_EMPTY.test(name)) continue;

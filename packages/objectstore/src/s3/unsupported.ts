@@ -19,7 +19,6 @@ const OTHER_STORAGE_CLASS = /^(GLACIER|DEEP_ARCHIVE|OUTPOSTS|SNOW|EXPRESS_ONEZON
 /** Headers of which only one value can be served, and what the others ask for. */
 const ONLY_VALUES = new Map<string, readonly [value: string, otherwise: string]>([
   ['x-amz-bucket-namespace', ['global', 'namespaces of buckets']],
-  ['x-amz-meta-snowball-auto-extract', ['false', 'unpacking archives. Upload each object']],
   [
     'x-amz-transition-default-minimum-object-size',
     ['all_storage_classes_128k', 'lifecycle transitions'],

@@ -8,7 +8,7 @@ import { CURRENT, type FoundKey } from '../../rpc/api/om-api.js';
 import type { ImportRecord, ImportRef } from '../../rpc/om/imports.js';
 import type { SourceKey, SourceVersion } from '../drives/source.js';
 import { storedVersions } from '../key-tasks.js';
-import { type Described, describeVersion } from '../object-fields.js';
+import { asServed, type Described, describeVersion } from '../object-fields.js';
 import { isItemized } from '../records.js';
 import { COPY_IT, orUnreadable, type Report, unreadable } from '../report.js';
 import { remarkOn } from '../survey.js';
@@ -44,8 +44,11 @@ const NAME_IT = 'If it should exist, add --restore BUCKET/KEY, or --restore BUCK
 const unrepaired = (problem: string, why: string): Error =>
   unreadable(`${problem}, and it cannot be repaired because ${why}. ${COPY_IT}`);
 
-/** Tags and locks change in place, so they may differ. */
-const fixedPart = ({ headers = [], metadata = [] }: KeyAttributes = {}) => [headers, metadata];
+/** Tags and locks change in place, so they may differ. 0.4.0 has imported any `Expires`. */
+const fixedPart = ({ headers = [], metadata = [] }: KeyAttributes = {}) => [
+  asServed(headers),
+  metadata,
+];
 
 /** `wanted` is a value of `restore`. */
 export const isNamedBy = (wanted: string, path: string): boolean =>

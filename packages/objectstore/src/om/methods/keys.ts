@@ -4,7 +4,8 @@ import * as v from 'valibot';
 import { readEach } from '../../db/load-many.js';
 import { isPublicGrant, withGrants } from '../../model/access/acl.js';
 import { StoreError } from '../../model/errors.js';
-import type { KeyAttributes } from '../../model/namespace.js';
+import { levelOfAlgorithm } from '../../model/multipart-checksums.js';
+import type { KeyAttributes, ObjectChecksum } from '../../model/namespace.js';
 import type { Protection, WriteIntent, WrittenData } from '../../rpc/api/om-api.js';
 import { count } from '../../rpc/control/parse.js';
 import { targetOf } from '../snapshots/paths.js';
@@ -38,7 +39,11 @@ import { closeByWriter } from './synced-files.js';
 
 const { attributes, checksum, conditions, flag, keyRef, owner, protection, versionRef } = schema;
 
-export function levelOfWrite(args: Protection & { readonly attributes?: KeyAttributes }): number {
+export function levelOfWrite(
+  args: Protection & { readonly attributes?: KeyAttributes; readonly checksum?: ObjectChecksum },
+): number {
+  const ofChecksum = levelOfAlgorithm(args.checksum?.algorithm);
+  if (ofChecksum > 1) return ofChecksum;
   if (args.cipher?.kms !== undefined) return 3;
   return (args.lock ?? args.cipher ?? args.attributes?.grants) ? 2 : 1;
 }
@@ -120,7 +125,7 @@ const commitKey: PreparedCommand<'commitKey', undefined> = {
 };
 
 const copyKey: PreparedCommand<'copyKey', undefined> = {
-  since: (args) => (args.kms === undefined ? levelOfWrite(args) : 3),
+  since: (args) => Math.max(levelOfWrite(args), args.kms === undefined ? 1 : 3),
   parse: fields({
     ...keyRef,
     ...protection,

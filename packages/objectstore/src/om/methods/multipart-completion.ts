@@ -5,6 +5,7 @@ import type { Reader } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import {
   defaultType,
+  levelOfAlgorithm,
   multipartChecksum,
   multipartEtag,
   supportsType,
@@ -48,6 +49,8 @@ export function completionCommand({
   minPartBytes,
 }: OmSettings): PreparedCommand<'completeMultipartUpload', { minPartBytes: number }> {
   return {
+    since: ({ checksum, verifiedChecksum }) =>
+      levelOfAlgorithm((verifiedChecksum ?? checksum)?.algorithm),
     parse: fields({
       ...uploadRef,
       parts: v.pipe(listOf(namedPart, MAX_PARTS), v.minLength(1)),

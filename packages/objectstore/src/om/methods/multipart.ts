@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { numberKey } from '../../db/keys.js';
 import type { Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
-import { defaultType, supportsType } from '../../model/multipart-checksums.js';
+import { defaultType, levelOfAlgorithm, supportsType } from '../../model/multipart-checksums.js';
 import type { ChecksumAlgorithm, ChecksumType } from '../../model/namespace.js';
 import { count, redundancy } from '../../rpc/control/parse.js';
 import { commitData, discardData } from '../state/allocations.js';
@@ -39,7 +39,8 @@ export function startUploadCommand(
   keyring: Keyring,
 ): PreparedCommand<'createMultipartUpload', undefined> {
   return {
-    since: (args) => (args.redundancy ? 2 : levelOfWrite(args)),
+    since: (args) =>
+      Math.max(args.redundancy ? 2 : levelOfWrite(args), levelOfAlgorithm(args.checksumAlgorithm)),
     parse: fields({
       ...schema.keyRef,
       ...schema.protection,
@@ -74,6 +75,7 @@ export function startUploadCommand(
 
 export const multipartCommands: SomeCommands<'commitPart' | 'abortMultipartUpload'> = {
   commitPart: {
+    since: ({ checksum }) => levelOfAlgorithm(checksum?.algorithm),
     parse: fields({
       ...uploadRef,
       partNumber: schema.between(1, MAX_PARTS),

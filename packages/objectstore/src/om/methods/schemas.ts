@@ -5,7 +5,7 @@ import { MAX_POLICY_BYTES } from '../../model/access/policy.js';
 import { MAX_BLOCK_BYTES } from '../../model/blocks.js';
 import { EVENT_NAMES, namesEvent } from '../../model/events.js';
 import { decodeInline, MAX_INLINE_BYTES } from '../../model/inline.js';
-import { CHECKSUM_BYTES } from '../../model/multipart-checksums.js';
+import { ALGORITHMS, CHECKSUM_BYTES } from '../../model/multipart-checksums.js';
 import { MAX_SCHEDULED_SNAPSHOTS, MIN_SNAPSHOT_INTERVAL_MS } from '../../model/snapshots.js';
 import type { WrittenData } from '../../rpc/api/om-api.js';
 import { count, redundancy } from '../../rpc/control/parse.js';
@@ -97,11 +97,11 @@ export const attributes = v.optional(
   }),
 );
 
-export const algorithm = v.picklist(['CRC32', 'CRC32C', 'CRC64NVME', 'SHA1', 'SHA256']);
+export const algorithm = v.picklist(ALGORITHMS);
 export const checksumType = v.picklist(['FULL_OBJECT', 'COMPOSITE']);
 export const checksum = v.optional(
   v.pipe(
-    v.object({ algorithm, type: checksumType, value: text(64) }),
+    v.object({ algorithm, type: checksumType, value: text(96) }),
     v.check(({ algorithm, value }) => {
       const digits = /^([A-Za-z0-9+/]+)={0,2}(?:-\d{1,5})?$/.exec(value)?.[1]?.length;
       return digits === Math.ceil((CHECKSUM_BYTES[algorithm] * 4) / 3);

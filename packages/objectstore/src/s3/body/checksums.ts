@@ -1,11 +1,11 @@
 /** S3's checksums, as headers and documents name them. */
+import { ALGORITHMS } from '../../model/multipart-checksums.js';
 import type { ChecksumAlgorithm, ChecksumType, ObjectChecksum } from '../../model/namespace.js';
-import { notImplemented, S3Error } from '../errors.js';
+import { S3Error } from '../errors.js';
 import type { Headers } from '../http/request.js';
 import { leaf } from '../xml/write.js';
 import type { Digests } from './digests.js';
 
-export const ALGORITHMS = ['CRC32', 'CRC32C', 'CRC64NVME', 'SHA1', 'SHA256'] as const;
 export const SDK_ALGORITHM = 'x-amz-sdk-checksum-algorithm';
 const PREFIX = 'x-amz-checksum-';
 const NOT_VALUES = new Set(['algorithm', 'type', 'mode'].map((name) => PREFIX + name));
@@ -20,9 +20,6 @@ export function parseAlgorithm(text: string): ChecksumAlgorithm {
   const algorithm = ALGORITHMS.find((known) => known === name);
   if (algorithm !== undefined) return algorithm;
   const supported = ALGORITHMS.join(', ');
-  if (/^(SHA512|MD5|XXHASH\d+)$/.test(name)) {
-    throw notImplemented(`${name} checksums. Use one of ${supported}`);
-  }
   throw new S3Error('InvalidRequest', `The checksum algorithm must be one of ${supported}.`);
 }
 

@@ -1,10 +1,10 @@
 import { createHash, hash } from 'node:crypto';
 import { createRequire } from 'node:module';
-import type { createCRC64, IHasher } from 'hash-wasm';
+import type { IHasher } from 'hash-wasm';
 import { crc32, crc32c } from '../../model/crc.js';
 import type { ChecksumAlgorithm } from '../../model/namespace.js';
 
-export type DigestName = ChecksumAlgorithm | 'MD5';
+export type DigestName = ChecksumAlgorithm;
 /** The big-endian value of each digest that was asked for. */
 export type Digests = Partial<Record<DigestName, Buffer>>;
 
@@ -13,15 +13,23 @@ export interface Digester {
   digest(): Uint8Array;
 }
 
-const CRC64NVME_POLYNOMIAL = '9a6c9329ac4bc9b5';
-const CRYPTO_NAMES = { MD5: 'md5', SHA1: 'sha1', SHA256: 'sha256' } as const;
+const CRYPTO_NAMES = { MD5: 'md5', SHA1: 'sha1', SHA256: 'sha256', SHA512: 'sha512' } as const;
 
-function createCrc64(): Promise<IHasher> {
-  // This one algorithm is a twentieth of the whole package.
-  const library: { createCRC64: typeof createCRC64 } = createRequire(import.meta.url)(
-    'hash-wasm/dist/crc64.umd.min.js',
-  );
-  return library.createCRC64(CRC64NVME_POLYNOMIAL);
+/** Each has a file of its own in `hash-wasm`, which is a small part of the whole package. */
+const IN_WASM = {
+  CRC64NVME: ['crc64', 'createCRC64', '9a6c9329ac4bc9b5'],
+  XXHASH64: ['xxhash64', 'createXXHash64'],
+  XXHASH3: ['xxhash3', 'createXXHash3'],
+  XXHASH128: ['xxhash128', 'createXXHash128'],
+} as const;
+
+type WasmName = keyof typeof IN_WASM;
+
+const isInWasm = (name: DigestName): name is WasmName => name in IN_WASM;
+
+function createHasher(name: WasmName): Promise<IHasher> {
+  const [file, create, ...args] = IN_WASM[name];
+  return createRequire(import.meta.url)(`hash-wasm/dist/${file}.umd.min.js`)[create](...args);
 }
 
 function bigEndian(value: number): Buffer {
@@ -31,8 +39,8 @@ function bigEndian(value: number): Buffer {
 }
 
 export async function createDigester(name: DigestName): Promise<Digester> {
-  if (name === 'CRC64NVME') {
-    const hasher = (await createCrc64()).init();
+  if (isInWasm(name)) {
+    const hasher = (await createHasher(name)).init();
     return { update: (bytes) => hasher.update(bytes), digest: () => hasher.digest('binary') };
   }
   if (name !== 'CRC32' && name !== 'CRC32C') return createHash(CRYPTO_NAMES[name]);
@@ -46,15 +54,15 @@ export async function createDigester(name: DigestName): Promise<Digester> {
   };
 }
 
-let sharedCrc64: IHasher | undefined;
+const sharedHashers: Partial<Record<WasmName, IHasher>> = {};
 
 /** Hashes a small body on this thread. */
 export async function digestsOf(names: readonly DigestName[], bytes: Uint8Array): Promise<Digests> {
   const digests: Digests = {};
   for (const name of names) {
-    if (name === 'CRC64NVME') {
-      sharedCrc64 ??= await createCrc64();
-      digests[name] = Buffer.from(sharedCrc64.init().update(bytes).digest('hex'), 'hex');
+    if (isInWasm(name)) {
+      sharedHashers[name] ??= await createHasher(name);
+      digests[name] = Buffer.from(sharedHashers[name].init().update(bytes).digest('hex'), 'hex');
     } else if (name === 'CRC32' || name === 'CRC32C') {
       digests[name] = bigEndian(name === 'CRC32' ? crc32(bytes) : crc32c(bytes));
     } else {

@@ -1,10 +1,14 @@
 /** CompleteMultipartUpload. */
+import { itemsOf } from '../../client/pages.js';
 import { loopSize } from '../../common/loop-size.js';
 import type { BlockRef } from '../../model/blocks.js';
 import { isStoreError } from '../../model/errors.js';
+import { ALGORITHMS, isXxHash } from '../../model/multipart-checksums.js';
+import type { ChecksumAlgorithm, ObjectChecksum, PartInfo } from '../../model/namespace.js';
 import type { OmCommands, Written } from '../../rpc/api/om-api.js';
 import type { ArgsOf } from '../../rpc/control/service.js';
-import { ALGORITHMS, checksumXml, claimedChecksum, requestedType } from '../body/checksums.js';
+import { checksumXml, claimedChecksum, requestedType } from '../body/checksums.js';
+import { digestsOf } from '../body/digests.js';
 import { readBody } from '../body/transfer.js';
 import type { BucketCall } from '../call.js';
 import { compact } from '../compact.js';
@@ -95,6 +99,11 @@ async function checkGaps(call: BucketCall, parts: Completion['parts']): Promise<
 async function complete(call: BucketCall, args: Completion): Promise<Written> {
   const { om } = call.services;
   const { checksum: claimed, ...rest } = args;
+  const algorithm = call.upload && (call.upload.checksumAlgorithm ?? claimed?.algorithm);
+  if (algorithm !== undefined && isXxHash(algorithm)) {
+    const verifiedChecksum = await combineXxHashes(call, args, algorithm);
+    return await om.call('completeMultipartUpload', { ...args, verifiedChecksum });
+  }
   try {
     return await om.call('completeMultipartUpload', args);
   } catch (error) {
@@ -107,6 +116,39 @@ async function complete(call: BucketCall, args: Completion): Promise<Written> {
     throw new S3Error('BadDigest', 'The parts do not have the CRC64NVME that the request names.');
   }
   return await om.call('completeMultipartUpload', { ...rest, verifiedChecksum });
+}
+
+/** The completion names the parts by their MD5, so it fails if one is replaced after this. */
+async function combineXxHashes(
+  call: BucketCall,
+  { parts, checksum: claimed, checksumType = 'COMPOSITE' }: Completion,
+  algorithm: ChecksumAlgorithm,
+): Promise<ObjectChecksum> {
+  if (checksumType !== 'COMPOSITE' || (claimed?.algorithm ?? algorithm) !== algorithm) {
+    throw new S3Error('InvalidRequest', `The upload can only have a COMPOSITE ${algorithm}.`);
+  }
+  const stored = new Map<number, PartInfo>();
+  const pageAfter = (last: PartInfo | undefined) =>
+    call.services.om.call('listParts', {
+      ...uploadRef(call),
+      after: last?.partNumber ?? 0,
+      limit: 1000,
+    });
+  for await (const part of itemsOf(pageAfter)) stored.set(part.partNumber, part);
+  const values = parts.map(({ partNumber, etag }) => {
+    const part = stored.get(partNumber);
+    if (part?.etag === etag && part.checksum?.algorithm === algorithm)
+      return Buffer.from(part.checksum.value, 'base64');
+    const message = `No part ${partNumber} has this ETag and an ${algorithm}. Upload it again.`;
+    throw new S3Error('InvalidPart', message);
+  });
+  const digest = (await digestsOf([algorithm], Buffer.concat(values)))[algorithm]?.toString(
+    'base64',
+  );
+  const value = `${digest}-${parts.length}`;
+  if (claimed === undefined || claimed.value === value || claimed.value === digest)
+    return { algorithm, type: 'COMPOSITE', value };
+  throw new S3Error('BadDigest', `The parts have the ${algorithm} ${value}, not the given one.`);
 }
 
 async function contentOf(call: BucketCall, parts: Completion['parts']) {

@@ -16,6 +16,7 @@ import { DELETE, type OBJECT_TO_DELETE } from '../xml/documents.js';
 import { malformedXml, type ValueOf } from '../xml/shape.js';
 import { element, leaf, root } from '../xml/write.js';
 import { parseEtags, writeConditions } from './conditions.js';
+import { forcedKeys, isForced } from './forced-deletion.js';
 import { missingObject, versionHeaders } from './object-headers.js';
 import { bypassesGovernance } from './object-lock.js';
 
@@ -40,12 +41,22 @@ export async function deleteObject(call: BucketCall): Promise<Reply> {
   const versionId = versionIdOf(query);
   const { ifMatch, ifNoneMatch } = writeConditions(headers) ?? {};
   if (ifNoneMatch !== undefined) throw notImplemented('If-None-Match on a delete. Use If-Match');
-  const [result] = await deleteKeys(call, [withBypass(call, compact({ key, versionId, ifMatch }))]);
+  const asked = withBypass(call, compact({ key, versionId, ifMatch }));
+  if (isForced(call)) return await deleteForced(call, await forcedKeys(call, asked));
+  const [result] = await deleteKeys(call, [asked]);
   if (result?.error !== undefined) throw fromErrorRecord(result.error);
   // A repeated delete names the version too.
   const reply = versionHeaders(call.bucket, result?.versionId ?? versionId);
   if (result?.isDeleteMarker) reply.push('x-amz-delete-marker', 'true');
   return { status: 204, headers: reply };
+}
+
+async function deleteForced(call: BucketCall, keys: readonly KeyToDelete[]): Promise<Reply> {
+  const deleted = keys.length === 0 ? [] : await deleteKeys(call, keys);
+  noteObjects(call, keys, [], deleted);
+  const failure = deleted.find(({ error }) => error !== undefined)?.error;
+  if (failure !== undefined) throw fromErrorRecord(failure);
+  return { status: 204 };
 }
 
 export async function deleteObjects(call: BucketCall): Promise<Reply> {

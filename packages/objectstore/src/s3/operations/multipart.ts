@@ -1,4 +1,5 @@
 import { uploadExpirationOf } from '../../model/lifecycle.js';
+import { supportsType } from '../../model/multipart-checksums.js';
 import type { BucketInfo, MultipartUploadInfo, PartInfo } from '../../model/namespace.js';
 import type { FoundUpload, UploadRef } from '../../rpc/api/om-api.js';
 import { uploadValuesOf } from '../access.js';
@@ -41,8 +42,10 @@ export async function createMultipartUpload(call: BucketCall): Promise<Reply> {
   const { key, headers } = call.request;
   const checksumAlgorithm = requestedAlgorithm(headers);
   const checksumType = requestedType(headers);
-  const refused = checksumType === 'COMPOSITE' ? 'CRC64' : 'SHA';
-  if (checksumType !== undefined && (checksumAlgorithm?.startsWith(refused) ?? true)) {
+  if (
+    checksumType !== undefined &&
+    !(checksumAlgorithm && supportsType(checksumAlgorithm, checksumType))
+  ) {
     const message = `x-amz-checksum-algorithm must name an algorithm that can be ${checksumType}.`;
     throw new S3Error('InvalidRequest', message);
   }

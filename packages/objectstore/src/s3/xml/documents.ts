@@ -132,7 +132,6 @@ export const DELETE = {
   shape: elements({ Object: repeated(OBJECT_TO_DELETE, 1), Quiet: optional(boolean) }),
 };
 
-const OTHER_CHECKSUM = unsupported('SHA512, MD5 and XXHASH checksums');
 export const PART = elements({
   PartNumber: required(integer),
   ETag: required(text),
@@ -141,11 +140,11 @@ export const PART = elements({
   ChecksumCRC64NVME: optional(word),
   ChecksumSHA1: optional(word),
   ChecksumSHA256: optional(word),
-  ChecksumSHA512: OTHER_CHECKSUM,
-  ChecksumMD5: OTHER_CHECKSUM,
-  ChecksumXXHASH64: OTHER_CHECKSUM,
-  ChecksumXXHASH3: OTHER_CHECKSUM,
-  ChecksumXXHASH128: OTHER_CHECKSUM,
+  ChecksumSHA512: optional(word),
+  ChecksumMD5: optional(word),
+  ChecksumXXHASH64: optional(word),
+  ChecksumXXHASH3: optional(word),
+  ChecksumXXHASH128: optional(word),
   // Some clients send back the entries of ListParts. The ETag identifies the part.
   LastModified: optional(word),
   Size: optional(integer),

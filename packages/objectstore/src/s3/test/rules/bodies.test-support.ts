@@ -143,7 +143,7 @@ export function describeBodies(store: TestStore): void {
       const refusals = [
         ['400 InvalidRequest', { 'x-amz-checksum-crc32': 'a', 'x-amz-checksum-sha1': 'b' }],
         ['400 InvalidRequest', { 'x-amz-sdk-checksum-algorithm': 'CRC32' }],
-        ['501 NotImplemented', { 'x-amz-checksum-xxhash64': 'a' }],
+        ['400 BadDigest', { 'x-amz-checksum-xxhash64': 'a' }],
         ['400 InvalidDigest', { 'content-md5': 'YWJj' }],
         ['400 InvalidDigest', { 'content-md5': '' }],
         ['400 BadDigest', { 'content-md5': digest('md5', 'other', 'base64') }],
