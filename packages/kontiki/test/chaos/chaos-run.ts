@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -58,7 +58,9 @@ export interface ChaosPart {
   readonly directory: string;
 }
 
-const MACHINE_PATH = fileURLToPath(new URL('./key-value-machine.js', import.meta.url));
+const pathOf = (module: string): string => fileURLToPath(new URL(module, import.meta.url));
+/** Large enough to count as bulk traffic. */
+const PADDING_BYTES = 40_000;
 const PART_MS = 60_000;
 /** How much longer the last part may take to reach `atLeast`. */
 const EXTRA_MS = 400_000;
@@ -86,6 +88,7 @@ const PROPERTIES = {
 class ChaosRun {
   readonly #options: ChaosOptions;
   readonly #folder = mkdtempSync(join(tmpdir(), 'kontiki-chaos-'));
+  readonly #threadsLog = join(this.#folder, 'threads.log');
   readonly #smallDisks = new Map<RaftPeerId, Drive>();
   #bed: DriveBed | undefined;
   readonly #network: FaultyNetwork;
@@ -112,14 +115,15 @@ class ChaosRun {
 
   async run(): Promise<boolean> {
     const { minutes, members, onPart, profile, seed, tls } = this.#options;
+    writeFileSync(this.#threadsLog, '');
     const cluster = await ProcessCluster.start({
-      stateMachine: MACHINE_PATH,
+      stateMachine: pathOf(`./${profile.movesThreads ? 'moving-threads' : 'key-value'}-machine.js`),
       size: members,
       tls,
       parentDirectory: this.#folder,
       properties: PROPERTIES,
       route: async (id, port) => (profile.hasNetworkFaults ? this.#network.route(id, port) : port),
-      prepare: (id, folder) => this.#prepare(id, folder),
+      prepare: (id, folder) => ({ ...this.#prepare(id, folder), KONTIKI_CHAOS_THREADS: this.#threadsLog }),
     });
     this.#cluster = cluster;
     const tools = {
@@ -176,7 +180,8 @@ class ChaosRun {
     const seed = this.#options.seed + 10_000 * (part + 1);
     const keys = Array.from({ length: KEYS }, (_, i) => `${part}/${i}`);
     const groupUuid = group.groupId.uuid;
-    this.#clients.begin({ groupUuid, peers, tls, lanes: LANES, seed, keys });
+    const paddingBytes = this.#options.profile.movesThreads ? PADDING_BYTES : 0;
+    this.#clients.begin({ groupUuid, peers, tls, lanes: LANES, seed, keys, paddingBytes });
     const writers = new Writers(cluster, this.#options.profile.load, part);
     const endMs = performance.now() + durationMs;
     const lacking = () => (isLast ? this.#lacking(nemesis, writers) : []);
@@ -195,18 +200,28 @@ class ChaosRun {
       unknown: count('unknown'),
       failed: count('failed'),
       records: writers.acknowledged,
-      faults: nemesis.counts,
+      faults: new Map([...nemesis.counts, ...this.#threadEvents()]),
       states,
       findings,
       directory: this.#folder,
     };
   }
 
+  #threadEvents(): Map<string, number> {
+    const counts = new Map<string, number>();
+    for (const line of readFileSync(this.#threadsLog, 'utf8').split('\n').filter(Boolean)) {
+      counts.set(line, (counts.get(line) ?? 0) + 1);
+    }
+    return counts;
+  }
+
   /** The minimum counts that the run has not reached yet. */
   #lacking({ serverFaults }: Nemesis, { acknowledged }: Writers): string[] {
-    const { atLeast } = this.#options;
+    const { atLeast, profile } = this.#options;
+    const lacksMoves = profile.movesThreads && !this.#threadEvents().has('I/O thread ended');
     const writes = this.#records + acknowledged;
     return [
+      ...(lacksMoves ? ['no I/O thread has started and ended'] : []),
       ...(serverFaults < atLeast.serverFaults ? [`only ${serverFaults} server faults`] : []),
       ...(writes < atLeast.writes ? [`only ${writes} records were acknowledged`] : []),
     ];

@@ -24,6 +24,8 @@ export interface BeginCommand {
   readonly lanes: number;
   readonly seed: number;
   readonly keys: readonly string[];
+  /** The writes of the first lane are so much larger. */
+  readonly paddingBytes: number;
 }
 export type ClientCommand = BeginCommand | { readonly kind: 'stop' };
 
@@ -52,6 +54,7 @@ async function runLanes(command: BeginCommand): Promise<ChaosHistory> {
         recorder,
         random: new SeededRandom(seed + i),
         keys,
+        paddingBytes: i === 0 ? command.paddingBytes : 0,
         isOver: () => isOver,
       }).run(),
     ),

@@ -16,6 +16,7 @@ export interface LaneOptions {
   readonly recorder: HistoryRecorder<KeyValueInput, KeyValueOutput>;
   readonly random: SeededRandom;
   readonly keys: readonly string[];
+  readonly paddingBytes: number;
   readonly isOver: () => boolean;
 }
 
@@ -47,12 +48,12 @@ export class Lane {
   }
 
   async #write(): Promise<void> {
-    const { client, name, random, recorder } = this.#options;
+    const { client, name, paddingBytes, random, recorder } = this.#options;
     const input = this.#writeInput();
     const call = recorder.invoke(name, input);
     const signal = AbortSignal.timeout(CALL_TIMEOUT_MS);
     try {
-      const message = encodeJson(input);
+      const message = Buffer.concat([encodeJson(input), Buffer.alloc(paddingBytes, ' ')]);
       const reply = await (random.fraction() < 0.5
         ? client.async().send(message, { signal })
         : client.io().send(message, { signal }));

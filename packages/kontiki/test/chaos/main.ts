@@ -37,7 +37,7 @@ const command = testCommand(
   'Injects faults into a group of server processes on real disks, and checks the client history.',
 )
   .addOption(
-    new Option('--profile <name>', 'all faults, or kills under heavy writes')
+    new Option('--profile <name>', 'all faults, moving threads, or kills under heavy writes')
       .choices(Object.keys(PROFILES))
       .default('all'),
   )

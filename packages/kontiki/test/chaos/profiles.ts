@@ -11,7 +11,18 @@ export interface Profile {
   /** The number of client processes that read and write keys for the linearizability check. */
   readonly clientProcesses: number;
   readonly load: WriteLoad;
+  /** Some writes are large, and the I/O threads of the servers start and end every few seconds. */
+  readonly movesThreads?: boolean;
 }
+
+const LIGHT_LOAD: WriteLoad = {
+  writers: [
+    { kind: 'ordered', inFlight: 4 },
+    { kind: 'unordered', inFlight: 2 },
+  ],
+  pauseMs: 100,
+  mayFail: true,
+};
 
 export const PROFILES = {
   /** Every kind of fault, under a light load. */
@@ -19,14 +30,16 @@ export const PROFILES = {
     hasNetworkFaults: true,
     calmMaxMs: 2_500,
     clientProcesses: 2,
-    load: {
-      writers: [
-        { kind: 'ordered', inFlight: 4 },
-        { kind: 'unordered', inFlight: 2 },
-      ],
-      pauseMs: 100,
-      mayFail: true,
-    },
+    load: LIGHT_LOAD,
+  },
+  /** The faults of processes and connections, while connections move between threads. */
+  threads: {
+    serverFaults: ['leader killed', 'follower killed', 'frozen'],
+    hasNetworkFaults: true,
+    calmMaxMs: 8_000,
+    clientProcesses: 2,
+    load: LIGHT_LOAD,
+    movesThreads: true,
   },
   /** Only kills, under maximum write load; no write may fail. */
   kill: {
