@@ -115,7 +115,7 @@ export async function startOmRole(environment: RoleEnvironment): Promise<Service
 
 export async function startDatanodeRole(environment: RoleEnvironment): Promise<DatanodeRole> {
   const { options, client, directory } = environment;
-  const settings = datanodeSettingsOf(options);
+  const { portThreads, ...rest } = datanodeSettingsOf(options);
   const disks = (options.disks ?? []).map((disk) => resolve(disk));
   const defaultDisk = options.disks?.length === 0 ? undefined : join(directory.path, 'blocks');
   const isFounder = environment.cluster.founders.some(({ id }) => id === environment.record.id);
@@ -137,7 +137,9 @@ export async function startDatanodeRole(environment: RoleEnvironment): Promise<D
     registersLater: true,
     zone: options.zone,
     scm: client.scm,
-    settings,
+    // Threads follow the load if `portThreads` is not set, which differs from a value of 0.
+    settings:
+      options.datanode?.settings?.portThreads === undefined ? rest : { ...rest, portThreads },
   });
 }
 
