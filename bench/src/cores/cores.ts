@@ -5,8 +5,16 @@ import { burst } from './burst.js';
 import { connections, library } from './library.js';
 import { requireSlowCores } from './slow-cores.js';
 import { store } from './store.js';
+import { compose, dfsio } from './transfers.js';
 
-const PARTS: Readonly<Record<string, SettingsPart>> = { library, connections, burst, store };
+const PARTS: Readonly<Record<string, SettingsPart>> = {
+  library,
+  connections,
+  burst,
+  store,
+  dfsio,
+  compose,
+};
 
 export const CORES_HELP = `
 Parts of cores, each of which takes under ten minutes (default: library). Its options are those of

@@ -9,7 +9,9 @@ export const DATANODE_COMPOSE = 'hdds.ratis.raft.server.log.append-entries.compo
 export function withOzone(
   { directory: parent, datanodes, replicas, compose }: StoreOptions,
   action: (cluster: OzoneService) => Promise<void>,
+  env: Readonly<Record<string, string>> = {},
 ): Promise<void> {
+  const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);
   return Servers.run(parent, async (servers) => {
     const { directory, processes } = servers;
     await startOzone({
@@ -19,7 +21,7 @@ export function withOzone(
         'ozone.server.default.replication': replicas,
         [DATANODE_COMPOSE]: compose[0] ?? false,
       },
-      start: (program, args) => servers.start(program, 'java', args),
+      start: (program, args) => servers.start(program, 'env', [...variables, 'java', ...args]),
     });
     await action({ directory, processes, ozonePorts: [OM_PORT] });
   });
