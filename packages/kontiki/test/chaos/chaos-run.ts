@@ -123,7 +123,10 @@ class ChaosRun {
       parentDirectory: this.#folder,
       properties: PROPERTIES,
       route: async (id, port) => (profile.hasNetworkFaults ? this.#network.route(id, port) : port),
-      prepare: (id, folder) => ({ ...this.#prepare(id, folder), KONTIKI_CHAOS_THREADS: this.#threadsLog }),
+      prepare: (id, folder) => ({
+        ...this.#prepare(id, folder),
+        KONTIKI_CHAOS_THREADS: this.#threadsLog,
+      }),
     });
     this.#cluster = cluster;
     const tools = {
