@@ -15,7 +15,7 @@ import { type Change, Overlay, PendingChanges } from './pending.js';
 import { APPLIED, PERIOD } from './positions.js';
 import { corruption, DatabaseError, encodeRecord, unavailable } from './records.js';
 import type { RowStamps } from './row-stamps.js';
-import type { Reader, ResidentTable, Table, Transaction } from './types.js';
+import type { Reader, ResidentTable, Savepoints, Table, Transaction } from './types.js';
 import { type Moment, ReadView, run, type ViewSource, WriteView } from './view.js';
 
 export interface DatabaseOptions {
@@ -141,7 +141,7 @@ export class Database {
    * Applies the changes of `body` when it has finished, unless it throws. If it is asynchronous,
    * the caller keeps other writers away from its rows meanwhile.
    */
-  write<Result>(body: (tx: Transaction) => Result): Result {
+  write<Result>(body: (tx: Transaction & Savepoints) => Result): Result {
     this.#usable();
     return run(new WriteView(this.#source), body, (view) => this.#commit(view.changes));
   }

@@ -1,5 +1,5 @@
 import type { ArgsOf, ResultOf } from '../rpc/control/service.js';
-import type { Reader, ResidentTable, Transaction } from './types.js';
+import type { Reader, ResidentTable, Savepoints, Transaction } from './types.js';
 
 export interface CommandContext<Prepared> {
   /** The cluster's time when the leader logged the command. It may go backwards. */
@@ -27,7 +27,11 @@ export interface Command<Args, Result, Prepared = undefined> {
    * Runs on every member, one command at a time, and must be deterministic. A StoreError is the
    * command's result and discards its changes. Any other error stops this member.
    */
-  apply(tx: Transaction, args: Args, context: CommandContext<Prepared>): Result | Promise<Result>;
+  apply(
+    tx: Transaction & Savepoints,
+    args: Args,
+    context: CommandContext<Prepared>,
+  ): Result | Promise<Result>;
   /** Runs after `apply` threw a StoreError, in a transaction that is kept. */
   onRefusal?(tx: Transaction, args: Args, context: CommandContext<Prepared>): void | Promise<void>;
 }

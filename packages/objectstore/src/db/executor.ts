@@ -52,12 +52,17 @@ export async function execute(
       return record(tx, earlier ?? { result: await command.apply(tx, args, context) });
     });
   } catch (error) {
-    if (!isStoreError(error) || error instanceof DatabaseError) throw error;
+    if (!isRefusal(error)) throw error;
     return await database.write(async (tx) => {
       await command.onRefusal?.(tx, args, context);
       return record(tx, { error: toErrorRecord(error) });
     });
   }
+}
+
+/** Whether an error is the result of a command. Any other error stops this member. */
+export function isRefusal(error: unknown): error is StoreError {
+  return isStoreError(error) && !(error instanceof DatabaseError);
 }
 
 /**

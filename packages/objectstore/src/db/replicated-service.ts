@@ -154,12 +154,14 @@ export class ReplicatedService<CommandApi, QueryApi> {
   }
 
   /** Serves the definition's methods and those of `GroupApi`. */
-  async handle({ method, args, requestId, onRead }: ControlRequest): Promise<unknown> {
+  async handle({ method, args, requestId, onRead, isParsed }: ControlRequest): Promise<unknown> {
     const query = findMethod<Query<unknown, unknown>>(this.#definition.queries, method);
-    if (query !== undefined) return await this.#query(query, query.parse(args), onRead);
+    if (query !== undefined) {
+      return await this.#query(query, isParsed ? args : query.parse(args), onRead);
+    }
     const command = findMethod<AnyCommand>(this.#definition.commands, method);
     if (command === undefined) return await this.#handleGroupMethod(method, args);
-    const parsed = command.parse(args);
+    const parsed = isParsed ? args : command.parse(args);
     this.#requireLeader();
     const running = this.#running;
     const reply =

@@ -56,6 +56,14 @@ export interface Reader {
   scan<Row>(table: Table<Row>, range?: Range): Cursor<Row>;
 }
 
+/** Lets a part of a transaction fail by itself. */
+export interface Savepoints {
+  /** Marks the present changes, in place of any earlier mark. */
+  savepoint(): void;
+  /** Discards the changes since the mark. */
+  rollBack(): void;
+}
+
 /** Changes that take effect together or not at all. It reads the latest state, with those. */
 export interface Transaction extends Reader {
   put<Row>(table: Table<Row>, key: string, row: Row): void;

@@ -4,7 +4,15 @@ import type { FlushedRows } from './flushed-rows.js';
 import { endOfPrefix } from './keys.js';
 import { type Change, Overlay, PendingChanges } from './pending.js';
 import type { StoredState } from './stored-state.js';
-import type { Cursor, Range, Reader, ResidentTable, Table, Transaction } from './types.js';
+import type {
+  Cursor,
+  Range,
+  Reader,
+  ResidentTable,
+  Savepoints,
+  Table,
+  Transaction,
+} from './types.js';
 
 /** A database between two transactions. */
 export interface Moment {
@@ -93,9 +101,11 @@ export class ReadView extends View {
   }
 }
 
-export class WriteView extends View implements Transaction {
+export class WriteView extends View implements Transaction, Savepoints {
   readonly changes = new Map<string, Change>();
   readonly #scanned: StoredState[] = [];
+  /** The changes since the savepoint, each with the change that it has replaced. */
+  #undo: [key: string, replaced: Change | undefined][] | undefined;
   #isClosed = false;
 
   override peek(key: string): Change | undefined {
@@ -104,11 +114,24 @@ export class WriteView extends View implements Transaction {
 
   put<Row>(table: Table<Row>, key: string, row: Row): void {
     this.#assertOpen();
-    this.changes.set(table.prefix + key, { row });
+    const whole = table.prefix + key;
+    this.#undo?.push([whole, this.changes.get(whole)]);
+    this.changes.set(whole, { row });
   }
 
   delete<Row>(table: Table<Row>, key: string): void {
     this.put<Row | undefined>(table, key, undefined);
+  }
+
+  savepoint(): void {
+    this.#undo = [];
+  }
+
+  rollBack(): void {
+    for (const [key, replaced] of this.#undo?.splice(0).reverse() ?? []) {
+      if (replaced === undefined) this.changes.delete(key);
+      else this.changes.set(key, replaced);
+    }
   }
 
   close(): void {

@@ -9,6 +9,7 @@ const BEGINNINGS: readonly (keyof OmCommands)[] = [
 /** After these, a client may delete its own copy of the bytes. */
 const COMMITS: readonly (keyof OmCommands)[] = [
   'commitKey',
+  'commitKeys',
   'commitPart',
   'completeMultipartUpload',
   'copyKey',

@@ -23,12 +23,14 @@ import type { OmSignIn } from '../rpc/om/sign-ins.js';
 import type { ChunkVerifier, Signing } from './auth/credentials.js';
 import type { HashServices } from './body/hashing.js';
 import type { IntakeServices } from './body/intake.js';
+import type { WholeBody } from './body/whole-body.js';
+import type { CommitGroups } from './commit-groups.js';
 import { notImplemented, S3Error } from './errors.js';
 import type { Client } from './http/client-address.js';
 import type { Exchange } from './http/exchange.js';
 import type { S3Request } from './http/request.js';
 import type { Turnstile } from './http/turnstile.js';
-import type { InlineCommits } from './inline-commits.js';
+import type { InlineOffers } from './inline-offers.js';
 import type { S3Settings } from './settings.js';
 import type { Notes } from './telemetry.js';
 
@@ -42,7 +44,8 @@ export const TINY_BODY_BYTES = 16 * 1024;
 export interface Services extends IntakeServices, HashServices {
   readonly om: OmClient & ServiceClient<OmSignIn>;
   readonly data: DataAccess;
-  readonly commits: Pick<InlineCommits, 'commit' | 'upload'>;
+  readonly commits: Pick<CommitGroups, 'commit'>;
+  readonly inlineOffers: Pick<InlineOffers, 'upload'>;
   /** The bodies that stream at full speed. Nobody waits for one of these places. */
   readonly transfers: Places;
   /** The other uploads, while they write a block. */
@@ -107,6 +110,8 @@ export interface Call {
   readonly level: number;
   /** Set if the access key and the bucket are from an earlier lookup: its revision. */
   readonly ifRevision?: number | undefined;
+  /** Set if the request may be judged twice. It keeps the body for the second time. */
+  readonly keptBody?: WholeBody | undefined;
   /** The upload that the request names, if its route asks for it. */
   readonly upload: FoundUpload | undefined;
   readonly verifier: ChunkVerifier | undefined;

@@ -15,6 +15,7 @@ import { auditEventOf } from './audit.js';
 import { type RequestCredentials, verifyWith } from './auth/credentials.js';
 import { readCredentials } from './auth/index.js';
 import { authenticate, readSession } from './auth/sessions.js';
+import { WholeBody } from './body/whole-body.js';
 import {
   type BucketCall,
   type Call,
@@ -61,7 +62,7 @@ export interface HandlerOptions {
 }
 
 /** A request whose route is known, and who it says that it comes from. */
-interface Routed extends Pick<Call, 'request' | 'client'> {
+interface Routed extends Pick<Call, 'request' | 'client' | 'keptBody'> {
   readonly route: Route;
   readonly credentials: RequestCredentials | undefined;
   readonly session: Session | undefined;
@@ -152,12 +153,17 @@ export class Handler {
     const id = credentials?.accessKeyId;
     const session =
       id === undefined ? undefined : readSession(id, request.headers.get('x-amz-security-token'));
-    const routed = { request, route, credentials, session, client };
     const name = recentNameOf(route, request, session?.parentId ?? id);
-    if (name !== undefined && (await this.#tryRecent(trace, routed, name))) return;
-    const found = await this.#lookUp(request, route, session?.parentId ?? id);
-    await this.#perform(trace, routed, found);
-    if (name !== undefined) this.#recent.remember(name, found);
+    const keptBody = name === undefined ? undefined : new WholeBody();
+    const routed = { request, route, credentials, session, client, keptBody };
+    try {
+      if (name !== undefined && (await this.#tryRecent(trace, routed, name))) return;
+      const found = await this.#lookUp(request, route, session?.parentId ?? id);
+      await this.#perform(trace, routed, found);
+      if (name !== undefined) this.#recent.remember(name, found);
+    } finally {
+      keptBody?.release();
+    }
   }
 
   /** False if the request has had no effect, and must be judged by a lookup of its own. */
@@ -166,7 +172,6 @@ export class Handler {
     if (found === undefined) return false;
     const { exchange } = trace;
     const headerCount = exchange.commonHeaders.length;
-    exchange.keepBody();
     try {
       await this.#perform(trace, routed, found, found.revision);
       return true;
@@ -174,7 +179,7 @@ export class Handler {
       this.#recent.forget(name);
       // After any other failure, the commit may have taken effect.
       const isRefusal = toS3Error(error).status < 500 && exchange.status === 0;
-      if (!isRefusal || !exchange.rewindBody()) throw error;
+      if (!isRefusal || exchange.isGone) throw error;
       exchange.commonHeaders.length = headerCount;
       trace.caller = undefined;
       return false;
@@ -185,7 +190,7 @@ export class Handler {
   async #perform(trace: Trace, routed: Routed, found: Found, ifRevision?: number): Promise<void> {
     const { services } = this.#options;
     const { exchange, notes } = trace;
-    const { request, route, credentials, session, client } = routed;
+    const { request, route, credentials, session, client, keptBody } = routed;
     const id = credentials?.accessKeyId;
     const { bucket, key: object, upload, level = 1 } = found;
     if (notes) notes.storedKeyId = found.accessKey?.id;
@@ -211,6 +216,7 @@ export class Handler {
       client,
       level,
       ifRevision,
+      keptBody,
       bucket,
       object,
       upload,

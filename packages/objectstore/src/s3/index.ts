@@ -10,13 +10,14 @@ import { HashQueue } from './body/hash-queue.js';
 import { Md5Lanes } from './body/md5-lanes.js';
 import { Spool, type SpoolOptions } from './body/spool.js';
 import type { Services } from './call.js';
+import { CommitGroups } from './commit-groups.js';
 import { GatewayMeter } from './gateway-meter.js';
 import { Handler } from './handler.js';
 import type { AcceptorOptions, ConnectionSource } from './http/acceptor.js';
 import { parseProxies } from './http/client-address.js';
 import { HttpServer, type HttpServerOptions, type S3Tls } from './http/server.js';
 import { Turnstile } from './http/turnstile.js';
-import { InlineCommits } from './inline-commits.js';
+import { InlineOffers } from './inline-offers.js';
 import { Limits } from './limits.js';
 import { corsOfOrigins } from './operations/cors.js';
 import { DEFAULT_S3_SETTINGS, type S3Settings, s3SettingsOf } from './settings.js';
@@ -192,7 +193,8 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     runtime,
     ...options.health,
     ...sharedResourcesOf(settings, limits, runtime),
-    commits: new InlineCommits(om, data, runtime),
+    commits: new CommitGroups(om, runtime.timers),
+    inlineOffers: new InlineOffers(runtime.clock),
     intakeMemory: { bytes: 0 },
     allowsAnonymousWrites: options.allowAnonymousWrites ?? false,
     defaultCors: corsOfOrigins(options.allowedOrigins),

@@ -1,11 +1,13 @@
 /**
- * Lets a tiny PutObject do without its lookup. It is authorized by the access key and the bucket
- * that an earlier one has found, and its commit confirms that neither has changed (spec: O-36). No
- * refusal is ever based on them: the request then begins again, with a lookup (spec: O-36a).
+ * Lets a PutObject of up to 1 MiB do without its lookup. It is authorized by the access key and the
+ * bucket that an earlier one has found, and its commit confirms that neither has changed
+ * (spec: O-36). No refusal is ever based on them: the request then begins again, with a lookup
+ * (spec: O-36a).
  */
-import type { OmQueries } from '../rpc/api/om-api.js';
+import { GROUP_LEVEL, type OmQueries } from '../rpc/api/om-api.js';
 import type { ResultOf } from '../rpc/control/service.js';
-import { TINY_BODY_BYTES } from './call.js';
+import { lengthHeaderOf } from './body/payload.js';
+import { WHOLE_BODY_BYTES } from './body/whole-body.js';
 import type { S3Request } from './http/request.js';
 import type { Route } from './routes.js';
 
@@ -17,8 +19,8 @@ const MAX_ENTRIES = 1024;
 export function recentNameOf(route: Route, { headers, bucket }: S3Request, accessKeyId = '') {
   const isPlainPut = route.name === 'PutObject' && route.needs === undefined;
   // The body is kept, in case the request begins again.
-  const isTiny = Number(headers.get('content-length')) <= TINY_BODY_BYTES;
-  return isPlainPut && isTiny && !headers.has('expect')
+  const isWhole = Number(headers.get(lengthHeaderOf(headers))) <= WHOLE_BODY_BYTES;
+  return isPlainPut && isWhole && !headers.has('expect')
     ? JSON.stringify([bucket, accessKeyId])
     : undefined;
 }
@@ -32,7 +34,8 @@ export class RecentLookups {
 
   /** For a lookup by which a PutObject has succeeded. */
   remember(name: string, found: Found): void {
-    if (found.revision === undefined) return;
+    // The end of an upgrade changes no revision, so an earlier level would be remembered for ever.
+    if (found.revision === undefined || (found.level ?? 1) < GROUP_LEVEL) return;
     if (this.#entries.size >= MAX_ENTRIES) this.#entries.clear();
     this.#entries.set(name, found);
   }

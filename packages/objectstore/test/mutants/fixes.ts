@@ -9,6 +9,7 @@ import { REPLY_ROWS } from './replies.js';
 import { CLIENT_ROWS } from './rules/client.js';
 import { DATANODE_ROWS } from './rules/datanode.js';
 import { HOST_ROWS } from './rules/hosts.js';
+import { KEY_GROUP_ROWS } from './rules/key-groups.js';
 import { MIRROR_ROWS } from './rules/mirror.js';
 import { NODE_ROWS } from './rules/node.js';
 import { OM_ROWS } from './rules/om.js';
@@ -28,6 +29,7 @@ const ROWS: readonly Row[] = [
   ...REBUILD_ROWS,
   ...SCM_ROWS,
   ...OM_ROWS,
+  ...KEY_GROUP_ROWS,
   ...CLIENT_ROWS,
   ...NODE_ROWS,
   ...THREAD_ROWS,

@@ -3,6 +3,7 @@ import type { Redundancy } from '#src/model/redundancy.js';
 import type { ControlRequest } from '#src/rpc/control/control-protocol.js';
 import type { Snapshot } from './invariants/snapshots.js';
 import type { SyncedFile } from './invariants/synced-files.js';
+import { callsOf } from './key-groups.js';
 import { ReplyChecker } from './model/checker.js';
 import type { Observer } from './observer.js';
 import type { Scenario } from './scenario.js';
@@ -130,7 +131,7 @@ export class Run {
     // A former cluster commits deletions too, and its datanodes have the same blocks.
     const isDeletion = this.runningFormerIds.has(clusterId) && request.method === 'deleteBlocks';
     if (this.clusterId !== undefined && !isOwn && !isDeletion) return;
-    this.emit((observer) => observer.onCall?.(from, request, reply));
+    for (const call of callsOf(request, reply)) this.emit((one) => one.onCall?.(from, ...call));
   }
 
   /** Runs a script of the simulator in the background. */

@@ -6,21 +6,32 @@ import { type Logger, MetricRegistries } from 'kontiki';
 import { ClusterClient } from '../../client/cluster-client.js';
 import { type Audit, auditLineOf } from '../../model/audit.js';
 import { StoreError } from '../../model/errors.js';
+import { EARLY_PARSERS } from '../../om/early-parsers.js';
+import { parseLookup } from '../../om/methods/lookup.js';
 import { type Batch, Channel, type Handlers } from '../../rpc/channel.js';
 import { Connections } from '../../rpc/control/connections.js';
 import type { ControlHandler } from '../../rpc/control/control-protocol.js';
-import type { S3Gateway } from '../../s3/index.js';
+import type { RequestRecord, S3Gateway } from '../../s3/index.js';
 import { Tally } from '../../s3/tally.js';
 import { raftPropertiesFor } from '../config/raft-properties.js';
 import { followingMoves } from '../recovery/moves.js';
-import { KeptLookups } from './kept-lookups.js';
+import { KeptLookups, type KeptLookupsOptions } from './kept-lookups.js';
 import type { InnerPlatform } from './platform.js';
-import type { Certificates, Conditions, MainApi, ThreadApi, ThreadSetup } from './protocol.js';
+import {
+  type Certificates,
+  type Conditions,
+  type MainApi,
+  packRecord,
+  type ThreadApi,
+  type ThreadSetup,
+} from './protocol.js';
 import { startGateway } from './start-gateway.js';
 import { ThreadDrives } from './thread-drives.js';
 import { forwardingLogger } from './thread-log.js';
 import { ThreadReads } from './thread-reads.js';
 import { ThreadWrites } from './thread-writes.js';
+
+const SERVED_MS = 20;
 
 interface Parts {
   readonly connections: Connections;
@@ -41,6 +52,7 @@ export class GatewayThread {
   readonly #platform: InnerPlatform;
   readonly #channel: Channel<ThreadApi, MainApi>;
   #conditions: Conditions = { threads: 1, spoolDirectory: '', moves: undefined, promptDisks: [] };
+  readonly #served: RequestRecord[] = [];
   #parts: Parts | undefined;
   #isRetiring = false;
 
@@ -66,6 +78,7 @@ export class GatewayThread {
   /** Breaks its connections, because the thread is about to end. */
   abort(): void {
     this.#parts?.gateway.member.abort();
+    this.#reportServed();
     this.#channel.flush();
   }
 
@@ -91,10 +104,24 @@ export class GatewayThread {
       close: async () => {
         const { gateway, client, connections } = this.#started();
         await gateway.close();
+        this.#reportServed();
         await client.close();
         await connections.close();
       },
     };
+  }
+
+  /** The requests of a short time share one notice. */
+  #noteServed(record: RequestRecord): void {
+    if (this.#served.push(record) > 1) return;
+    this.#platform.runtime.timers.schedule(SERVED_MS, () => this.#reportServed(), true);
+  }
+
+  #reportServed(): void {
+    const records = this.#served.splice(0);
+    if (records.length === 0) return;
+    this.#channel.notify('served', { records: records.map(packRecord) });
+    this.#channel.flush();
   }
 
   #started(): Parts {
@@ -133,7 +160,7 @@ export class GatewayThread {
       team: {
         tally: new Tally(setup.tally, setup.row),
         source: setup.source,
-        onServed: (record) => channel.notify('served', record),
+        onServed: (record) => this.#noteServed(record),
       },
     });
     gateway.member.divideLimits(conditions().threads);
@@ -177,13 +204,16 @@ export class GatewayThread {
   #dispatcher({ omStamps: stamps }: ThreadSetup, reads: ThreadReads | undefined): ControlHandler {
     const channel = this.#channel;
     const { runtime } = this.#platform;
+    const onPlaces: KeptLookupsOptions['onPlaces'] = (places) => reads?.keep(places);
     const lookups =
-      stamps &&
-      new KeptLookups({ channel, runtime, stamps, onPlaces: (places) => reads?.keep(places) });
-    return (request) =>
-      lookups !== undefined && request.service === 'om' && request.method === 'lookup'
-        ? lookups.lookUp(request)
-        : channel.call('control', request).then(({ result }) => result);
+      stamps && new KeptLookups({ channel, runtime, stamps, parse: parseLookup, onPlaces });
+    return async (given) => {
+      const parse = given.service === 'om' ? EARLY_PARSERS.get(given.method) : undefined;
+      if (parse === undefined) return (await channel.call('control', given)).result;
+      if (lookups !== undefined && given.method === 'lookup') return await lookups.lookUp(given);
+      const request = { ...given, args: parse(given.args), isParsed: true };
+      return (await channel.call('control', request)).result;
+    };
   }
 
   #updateTls({ cluster, https }: Certificates): void {

@@ -68,7 +68,13 @@ async function setUp(t: TestContext) {
     handlers: {},
   });
   const onPlaces = (): void => undefined;
-  const lookups = new KeptLookups({ channel, runtime, stamps: stamps.memory, onPlaces });
+  const lookups = new KeptLookups({
+    parse: (args) => args,
+    channel,
+    runtime,
+    stamps: stamps.memory,
+    onPlaces,
+  });
   return {
     database,
     runtime,

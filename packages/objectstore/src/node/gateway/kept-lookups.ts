@@ -34,6 +34,8 @@ export interface KeptLookupsOptions {
   readonly runtime: Pick<StoreRuntime, 'timers' | 'observeKeptLookup'>;
   /** The memory of the OM's `RowStamps`. */
   readonly stamps: ArrayBufferLike;
+  /** Checks the arguments of a lookup, which the main thread then need not do. */
+  parse(args: unknown): unknown;
   onPlaces(places: readonly PlacedBlock[]): void;
 }
 
@@ -68,7 +70,9 @@ export class KeptLookups {
         return JSON.parse(kept.text);
       }
     }
-    const { result, seen, places } = await channel.call('lookUp', { args });
+    const { result, seen, places } = await channel.call('lookUp', {
+      args: this.#options.parse(args),
+    });
     if (seen === undefined) this.#kept.delete(name);
     else this.#kept.set(name, { text: JSON.stringify(result), seen });
     if (places !== undefined) onPlaces(places);

@@ -16,11 +16,21 @@ export interface LookupHost {
   datanode(): { readonly reads: Pick<DatanodeRole['reads'], 'placesOf'> } | undefined;
 }
 
-/** An ordinary lookup at this node's member of the OM, with what the thread needs to keep it. */
+/**
+ * An ordinary lookup at this node's member of the OM, with what the thread needs to keep it. The
+ * thread has parsed `args`.
+ */
 export async function lookUpFor(host: LookupHost, args: unknown): Promise<StampedLookup> {
   const read = new StampedRead(host.omStamps);
   const { onRead } = read;
-  const request = { service: 'om', method: 'lookup', requestId: '', args, onRead } as const;
+  const request = {
+    service: 'om',
+    method: 'lookup',
+    requestId: '',
+    args,
+    onRead,
+    isParsed: true,
+  } as const;
   const result = (await host.dispatch(request)) as Found;
   // A synced file grows on the datanodes, without a change of its rows (spec: O-61).
   if (result.key?.openId !== undefined) return { result, seen: undefined, places: undefined };

@@ -114,13 +114,31 @@ export interface StampedLookup {
   readonly places: readonly PlacedBlock[] | undefined;
 }
 
+/** A `RequestRecord` without the names of its fields, which the main thread would have to parse. */
+export type PackedRecord = readonly [string, number, number, number, number];
+
+export function packRecord(record: RequestRecord): PackedRecord {
+  const { operation, status, durationMs, bytesIn, bytesOut } = record;
+  return [operation, status, Math.round(durationMs * 1000), bytesIn, bytesOut];
+}
+
+export function unpackRecord([
+  operation,
+  status,
+  us,
+  bytesIn,
+  bytesOut,
+]: PackedRecord): RequestRecord {
+  return { operation, status, durationMs: us / 1000, bytesIn, bytesOut };
+}
+
 /** What the main thread serves. */
 export interface MainApi extends DatanodeApi {
   control(args: ControlRequest): { readonly result: unknown };
   lookUp(args: Pick<ControlRequest, 'args'>): StampedLookup;
   checkReady(args: Empty): void;
   isSafeToStop(args: Empty): { readonly isSafe: boolean };
-  served(args: RequestRecord): void;
+  served(args: { readonly records: readonly PackedRecord[] }): void;
   accessLog(args: { readonly line: string }): void;
   audit(args: AuditLine): void;
   log(args: LogLine): void;

@@ -11,7 +11,7 @@ import { durationText } from '../../model/text.js';
 import type { GatewayMember, GatewayTeam, S3Settings } from '../../s3/index.js';
 import { Tally, tallyBytesOf } from '../../s3/tally.js';
 import type { ThreadPlatform } from './platform.js';
-import type { Certificates, Conditions, ThreadSetup } from './protocol.js';
+import { type Certificates, type Conditions, type ThreadSetup, unpackRecord } from './protocol.js';
 import { connectionsToShed } from './shedding.js';
 import { ThreadLink, type ThreadLinkOptions, type ThreadState } from './thread-link.js';
 import { writeLine } from './thread-log.js';
@@ -178,7 +178,9 @@ export class ThreadPool {
       },
       handlers: {
         ...handlers,
-        served: (record) => this.#own?.count(record),
+        served: ({ records }) => {
+          for (const record of records) this.#own?.count(unpackRecord(record));
+        },
         log: (line) => writeLine(logger, line),
       },
       onEnd: (state, failure) => {

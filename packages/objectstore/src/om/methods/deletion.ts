@@ -23,16 +23,18 @@ const keyToDelete = v.object({
   bypassesGovernance: flag,
 });
 
+export const parseDeletion: PreparedCommand<'deleteKeys', ClockNote>['parse'] = fields({
+  ...bucketRef,
+  keys: listOf(keyToDelete, MAX_KEYS_PER_DELETE),
+  owner: v.optional(owner),
+});
+
 export function deletionCommand(
   noteClock: () => ClockNote,
 ): PreparedCommand<'deleteKeys', ClockNote> {
   return {
     since: ({ keys }) => (keys.some(({ ifMarker }) => ifMarker) ? 4 : 1),
-    parse: fields({
-      ...bucketRef,
-      keys: listOf(keyToDelete, MAX_KEYS_PER_DELETE),
-      owner: v.optional(owner),
-    }),
+    parse: parseDeletion,
     prepare: noteClock,
     prefetch: (reader, args) => prefetchVersions(reader, args, args.keys),
     async apply(tx, args, { timeMs, prepared }) {

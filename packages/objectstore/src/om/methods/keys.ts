@@ -33,6 +33,7 @@ import { prefetchCommit, prefetchVersions } from '../state/prefetch.js';
 import { updateVersion, versionIdOf } from '../state/versions.js';
 import { compact } from './attributes.js';
 import { makeDirectory } from './directories.js';
+import { groupOf, parseGroup } from './key-groups.js';
 import { fields, type PreparedCommand, type SomeCommands } from './method-types.js';
 import * as schema from './schemas.js';
 import { closeByWriter } from './synced-files.js';
@@ -52,15 +53,20 @@ export function levelOfWrite(
 export function keyCommands(
   keyring: Keyring,
   admitInline: () => string,
-): SomeCommands<'commitKey' | 'copyKey' | 'updateKey'> {
+): SomeCommands<'commitKey' | 'commitKeys' | 'copyKey' | 'updateKey'> {
   const prepare = ({ data }: { readonly data: WrittenData }): undefined => {
     const admission = data.inline === undefined ? 'accepted' : admitInline();
     if (admission === 'accepted') return;
     const message = `the OM takes no inline bytes now (${admission}): write a block`;
     throw new StoreError('NotSupported', message, { details: { needsBlock: true } });
   };
+  const conceal = concealCipher(keyring);
   return {
-    commitKey: { ...commitKey, prepare, conceal: concealCipher(keyring) },
+    commitKey: { ...commitKey, prepare, conceal },
+    commitKeys: groupOf(commitKey, (args, rows) => {
+      prepare(args);
+      return conceal(args, rows);
+    }),
     copyKey,
     updateKey,
   };
@@ -123,6 +129,8 @@ const commitKey: PreparedCommand<'commitKey', undefined> = {
   },
   onRefusal: (tx, { data }) => discardData(tx, data),
 };
+
+export const parseKeyGroup = (args: unknown): unknown => parseGroup(args, commitKey.parse);
 
 const copyKey: PreparedCommand<'copyKey', undefined> = {
   since: (args) => Math.max(levelOfWrite(args), args.kms === undefined ? 1 : 3),

@@ -43,6 +43,19 @@ const readOptions = {
   ),
 };
 
+export const parseLookup: SomeQueries<'lookup'>['lookup']['parse'] = fields({
+  volume: name,
+  accessKeyId: optionalName,
+  isAsStored: flag,
+  bucket: optionalName,
+  key: optionalName,
+  versionId: optionalName,
+  uploadId: optionalName,
+  withBlocks: flag,
+  withoutUsage: flag,
+  ...readOptions,
+});
+
 export function lookupQueries(keyring: Keyring): SomeQueries<'getKey' | 'lookup'> {
   return {
     getKey: {
@@ -63,18 +76,7 @@ export function lookupQueries(keyring: Keyring): SomeQueries<'getKey' | 'lookup'
       },
     },
     lookup: {
-      parse: fields({
-        volume: name,
-        accessKeyId: optionalName,
-        isAsStored: flag,
-        bucket: optionalName,
-        key: optionalName,
-        versionId: optionalName,
-        uploadId: optionalName,
-        withBlocks: flag,
-        withoutUsage: flag,
-        ...readOptions,
-      }),
+      parse: parseLookup,
       async run(reader, args) {
         const { key, uploadId } = args;
         const accessKey = findAccessKey(reader, keyring, args);

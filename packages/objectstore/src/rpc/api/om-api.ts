@@ -44,14 +44,18 @@ export {
 } from '../om/reads.js';
 export type {
   BlockLease,
+  CommitResult,
   Conditions,
   Deleted,
+  KeyCommit,
   KeyToDelete,
   Protection,
   WriteIntent,
   Written,
   WrittenData,
 } from '../om/writes.js';
+
+export { GROUP_LEVEL, MAX_GROUP_KEYS } from '../om/writes.js';
 
 export interface OmCommands
   extends BucketCommands,

@@ -32,6 +32,8 @@ export interface ControlRequest {
    * key, and without a key as it begins a scan.
    */
   readonly onRead?: ((key: string | undefined) => void) | undefined;
+  /** Only within a process. Another thread has checked `args` with the `parse` of the method. */
+  readonly isParsed?: boolean | undefined;
 }
 
 export type ControlReply = { readonly result: unknown } | { readonly error: ErrorRecord };

@@ -42,7 +42,7 @@ export interface WrittenData {
   readonly openId?: number;
   readonly leaseId?: number;
   /**
-   * For `commitKey` from level 2, in place of blocks. If the leader declines them, it logs nothing,
+   * For a key from level 2, in place of blocks. If the leader declines them, it does not log them,
    * and its error has the detail `needsBlock`.
    */
   readonly inline?: InlineBytes;
@@ -72,6 +72,28 @@ export interface Written {
   /** S3's additional checksum, if it was stored with one. */
   readonly checksum?: ObjectChecksum;
 }
+
+export interface KeyCommit extends KeyRef, Protection {
+  readonly isForm?: boolean;
+  /** For the event of a copy whose bytes were written anew. */
+  readonly isCopy?: boolean;
+  /** As in `copyKey`, for a copy of the object `conditions.ifObjectId` onto itself. */
+  readonly sourceTags?: Pairs;
+  readonly data: WrittenData;
+  /** That of a lookup. If a bucket has changed since: `PreconditionFailed`. From level 2. */
+  readonly ifRevision?: number;
+  readonly owner: string;
+  readonly etag?: string;
+  readonly checksum?: ObjectChecksum;
+  readonly attributes?: KeyAttributes;
+  readonly conditions?: Conditions;
+}
+
+export type CommitResult = Written | { readonly error: ErrorRecord };
+
+/** The level that has brought `commitKeys`. */
+export const GROUP_LEVEL = 5;
+export const MAX_GROUP_KEYS = 128;
 
 export interface KeyToDelete {
   readonly key: string;
@@ -137,24 +159,12 @@ export interface WriteCommands {
    * Makes a key visible, creating its parents in a bucket of directories. Repeating it with the
    * same `openId` returns the same result and changes nothing.
    */
-  commitKey(
-    args: KeyRef &
-      Protection & {
-        isForm?: boolean;
-        /** For the event of a copy whose bytes were written anew. */
-        isCopy?: boolean;
-        /** As in `copyKey`, for a copy of the object `conditions.ifObjectId` onto itself. */
-        sourceTags?: Pairs;
-        data: WrittenData;
-        /** That of a lookup. If a bucket has changed since: `PreconditionFailed`. From level 2. */
-        ifRevision?: number;
-        owner: string;
-        etag?: string;
-        checksum?: ObjectChecksum;
-        attributes?: KeyAttributes;
-        conditions?: Conditions;
-      },
-  ): Written;
+  commitKey(args: KeyCommit): Written;
+  /**
+   * Commits up to `MAX_GROUP_KEYS` keys in one log entry, in the order of the list (spec: O-38).
+   * Each has the result or the refusal that `commitKey` would give it. From level 5.
+   */
+  commitKeys(args: { keys: readonly KeyCommit[] }): { results: readonly CommitResult[] };
   /**
    * Replaces inline bytes by leased blocks with the same bytes. A block is `spare`, and is freed,
    * if those are gone; `expired` means that its lease no longer holds it.

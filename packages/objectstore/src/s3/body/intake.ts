@@ -2,6 +2,8 @@
  * Receives a body ahead of its use, so that nothing scarce is held while a client is waited for.
  */
 import type { Clock } from 'kontiki';
+import { loanOf } from 'kontiki/internal';
+import type { Lender } from '../../client/data/slabs.js';
 import type { Exchange } from '../http/exchange.js';
 import type { Turnstile } from '../http/turnstile.js';
 import { flowOf, type Source } from './flow.js';
@@ -36,6 +38,8 @@ export class Intake {
   readonly #slots: Slot[] = [];
   #slices: Uint8Array[] = [];
   #sliceBytes = 0;
+  /** The bytes of `receiveWhole`, which count from before they arrive. */
+  #wholeBytes = 0;
   #hasEnded = false;
 
   constructor(payload: Source, { services, exchange }: IntakeCall) {
@@ -51,6 +55,33 @@ export class Intake {
 
   get hasEnded(): boolean {
     return this.#hasEnded;
+  }
+
+  /**
+   * Receives all of a body of this length into one lent buffer, which the caller releases. The
+   * result is undefined if memory is short or the client is slow. What has arrived then waits here,
+   * and `fill` continues.
+   */
+  async receiveWhole(length: number, pool: Lender): Promise<Uint8Array | undefined> {
+    const { runtime, intakeMemory } = this.#services;
+    // Clients that send nothing may keep this half, so the other half is left to `fill`.
+    if (intakeMemory.bytes + length > MEMORY_BYTES / 2) return undefined;
+    const whole = pool.lend(length) ?? new Uint8Array(length);
+    const slowAtMs = runtime.clock.nowMs() + PATIENCE_MS;
+    let filled = 0;
+    this.#countWhole(length);
+    this.isSlow = await flowOf(this.#payload, (bytes) => {
+      whole.set(bytes, filled);
+      filled += bytes.length;
+      return filled === length || runtime.clock.nowMs() <= slowAtMs;
+    });
+    if (!this.isSlow) return whole;
+    this.#countWhole(0);
+    this.#count(filled);
+    this.#slices.push(new Uint8Array(whole.subarray(0, filled)));
+    loanOf(whole)?.release();
+    await this.#spill();
+    return undefined;
   }
 
   /** Receives until `length` bytes wait, or the body ends. */
@@ -87,6 +118,7 @@ export class Intake {
   [Symbol.dispose](): void {
     for (const slot of this.#slots.splice(0)) this.#services.spool.release(slot);
     this.#count(-this.#sliceBytes);
+    this.#countWhole(0);
   }
 
   /** It is a function of its own so that no variable keeps the bytes alive during a wait. */
@@ -105,6 +137,11 @@ export class Intake {
     const before = Math.max(SLOT_BYTES, this.#sliceBytes);
     this.#sliceBytes += bytes;
     this.#services.intakeMemory.bytes += Math.max(SLOT_BYTES, this.#sliceBytes) - before;
+  }
+
+  #countWhole(bytes: number): void {
+    this.#services.intakeMemory.bytes += bytes - this.#wholeBytes;
+    this.#wholeBytes = bytes;
   }
 
   /** A buffer of its own, which keeps no larger one alive. */

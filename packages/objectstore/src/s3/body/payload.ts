@@ -39,6 +39,12 @@ export interface PayloadOptions {
   readonly ignoresChecksum?: boolean;
 }
 
+/** The header that announces the length of the payload. */
+export function lengthHeaderOf(headers: Headers): string {
+  const isChunked = headers.get('x-amz-content-sha256')?.startsWith('STREAMING-');
+  return isChunked ? 'x-amz-decoded-content-length' : 'content-length';
+}
+
 /** The body of a request. The constructor checks the headers that describe it. */
 export class RequestPayload implements Payload {
   readonly length: number | undefined;
@@ -57,16 +63,12 @@ export class RequestPayload implements Payload {
     this.#source = source;
     this.#options = options;
     const mode = headers.get('x-amz-content-sha256') ?? 'UNSIGNED-PAYLOAD';
-    if (mode.startsWith('STREAMING-')) {
-      this.#decoder = decoderFor(mode, options.verifier);
-      this.length = countOf(headers, 'x-amz-decoded-content-length');
-      if (this.length === undefined) {
-        const message = 'An aws-chunked body needs the header x-amz-decoded-content-length.';
-        throw new S3Error('MissingContentLength', message);
-      }
-    } else {
-      this.length = countOf(headers, 'content-length');
-      if (mode !== 'UNSIGNED-PAYLOAD') this.#sha256 = mode.toLowerCase();
+    if (mode.startsWith('STREAMING-')) this.#decoder = decoderFor(mode, options.verifier);
+    else if (mode !== 'UNSIGNED-PAYLOAD') this.#sha256 = mode.toLowerCase();
+    this.length = countOf(headers, lengthHeaderOf(headers));
+    if (this.#decoder !== undefined && this.length === undefined) {
+      const message = 'An aws-chunked body needs the header x-amz-decoded-content-length.';
+      throw new S3Error('MissingContentLength', message);
     }
     this.#checkSize(this.length ?? 0);
 

@@ -1,16 +1,15 @@
 /** Moves payloads into the store and into memory, verifying them on the way. */
 import { createHmac } from 'node:crypto';
 import type { ByteSource, WriteDataOptions } from '../../client/data/data-access.js';
-import { encrypt } from '../../client/data/encryption.js';
+import { type EncryptedOutput, encrypt } from '../../client/data/encryption.js';
 import { SLAB_BYTES } from '../../client/data/slabs.js';
-import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import type { ChecksumAlgorithm, ObjectChecksum } from '../../model/namespace.js';
 import { storedSizeOf } from '../../model/segments.js';
 import type { WrittenData } from '../../rpc/api/om-api.js';
 import { type BucketCall, type Call, hold, type Services, TINY_BODY_BYTES } from '../call.js';
 import { S3Error } from '../errors.js';
 import { countOf } from '../http/request.js';
-import { inlineDataOf } from '../inline-commits.js';
+import { type InlineOffers, inlineDataOf } from '../inline-offers.js';
 import type { OpenCipher } from '../operations/encryption.js';
 import { type DocumentType, parseXml } from '../xml/parse.js';
 import { announcedAlgorithm, checksumOf, SDK_ALGORITHM } from './checksums.js';
@@ -18,7 +17,9 @@ import { type DigestName, type Digests, digestsOf } from './digests.js';
 import type { Source } from './flow.js';
 import { BodyHashes } from './hashing.js';
 import { Intake } from './intake.js';
+import type { Md5Job } from './md5-lanes.js';
 import { type Payload, RequestPayload } from './payload.js';
+import { readAll, WHOLE_BODY_BYTES, WholeBody } from './whole-body.js';
 
 /** Verified bytes on the datanodes, which no key refers to yet. */
 export interface Stored {
@@ -45,60 +46,112 @@ export interface StoreOptions {
   readonly algorithm: ChecksumAlgorithm | undefined;
   readonly encryption: Pick<OpenCipher, 'cipher' | 'dataKey'> | undefined;
   readonly partNumber: number;
-  /** The payload is tiny and is not written: `commit` gets its bytes. */
-  readonly isInline?: boolean;
+  /** Given if the payload is so tiny that `commit` may get its bytes, in place of a block. */
+  readonly offers?: Pick<InlineOffers, 'upload'> | undefined;
 }
 
 /** What a slow upload hands on at a time, as one block. It is a multiple of every buffer's size. */
 const BURST_BYTES = 4 * 1024 * 1024;
 const FEW_TRANSFERS = 16;
+/** A client that takes longer than a second for this many bytes is slow. */
+const SAMPLE_BYTES = 256 * 1024;
+/** A longer document takes one of `largeDocuments`. */
+const SMALL_DOCUMENT_BYTES = 256 * 1024;
+
+type Commit<Result> = (stored: Stored) => Promise<Result>;
 
 /**
  * Stores and verifies the payload, and only then calls `commit`. After any failure its blocks are
  * freed.
  */
-export async function store<Result>(
+export function store<Result>(
   call: BucketCall,
   payload: Payload,
-  { algorithm, encryption, partNumber, isInline }: StoreOptions,
-  commit: (stored: Stored) => Promise<Result>,
+  options: StoreOptions,
+  commit: Commit<Result>,
+): Promise<Result> {
+  const { length = Number.POSITIVE_INFINITY } = payload;
+  return (length <= WHOLE_BODY_BYTES ? storeWhole : storeLarge)(call, payload, options, commit);
+}
+
+async function storeWhole<Result>(
+  call: BucketCall,
+  payload: Payload,
+  options: StoreOptions,
+  commit: Commit<Result>,
+): Promise<Result> {
+  const { services, keptBody } = call;
+  const body = keptBody ?? new WholeBody();
+  let md5: Md5Job | undefined;
+  try {
+    const isTiny = (payload.length ?? 0) <= TINY_BODY_BYTES;
+    const { bytes, digests } = await body.read(call, payload, namesOf(payload, options, isTiny));
+    if (digests.MD5 === undefined) {
+      // The bodies that arrive while this one is written share the work on their MD5.
+      md5 = services.md5.start();
+      md5.update(bytes);
+    }
+    const write = async (isInline: boolean): Promise<Result> => {
+      const stored = encrypted(call, bytes, options);
+      const data = await (isInline ? inlineDataOf(stored) : writeData(call, stored, {}));
+      if (md5 !== undefined) digests.MD5 ??= await md5.digest();
+      return await finish(call, { data, digests }, options, commit);
+    };
+    return await (options.offers?.upload(write) ?? write(false));
+  } finally {
+    md5?.release();
+    if (keptBody === undefined) body.release();
+  }
+}
+
+async function storeLarge<Result>(
+  call: BucketCall,
+  payload: Payload,
+  options: StoreOptions,
+  commit: Commit<Result>,
 ): Promise<Result> {
   const { services } = call;
-  const { redundancy } = call.bucket;
-  const names: DigestName[] = ['MD5'];
+  using hashes = new BodyHashes(services, namesOf(payload, options, true));
+  const sizeOf = options.encryption ? storedSizeOf : (bytes: number): number => bytes;
+  const verified = payload.digestNames;
+  const verify = (found: Digests): void => payload.verify(found);
+  const data = await writeLarge(call, payload, sizeOf, (source, how) => {
+    const slabs = hashes.pass(source, { slabBytes: slabBytesOf(services, how), verified, verify });
+    const output = { buffers: services.slabs, pausesEvery: how.blockBytes && BURST_BYTES };
+    return writeData(call, encrypted(call, slabs, options, output), how);
+  });
+  return await finish(call, { data, digests: await hashes.digests() }, options, commit);
+}
+
+/** The digests that the sender has promised, and those that are kept. */
+function namesOf(payload: Payload, { algorithm }: StoreOptions, withMd5: boolean): DigestName[] {
+  const names: DigestName[] = withMd5 ? ['MD5'] : [];
   for (const name of payload.digestNames) if (!names.includes(name)) names.push(name);
   if (algorithm !== undefined && !names.includes(algorithm)) names.push(algorithm);
-  const write: Write = (source, options) => {
-    const isSmall = source instanceof Uint8Array;
-    const output = isSmall
-      ? undefined
-      : { buffers: services.slabs, pausesEvery: options.blockBytes && BURST_BYTES };
-    const stored = encryption
-      ? encrypt(source, { ...encryption, partNumber }, services.runtime.random, output)
-      : source;
-    if (isInline) return inlineDataOf(stored);
-    return services.data.write(stored, redundancy ? { ...options, redundancy } : options);
-  };
-  let data: WrittenData;
-  let digests: Digests;
-  if (payload.length !== undefined && payload.length <= SMALL_BLOCK_BYTES) {
-    const bytes = await receive(call, payload);
-    digests = await digestsOf(names, bytes);
-    payload.verify(digests);
-    data = await write(bytes, {});
-  } else {
-    using hashes = new BodyHashes(services, names);
-    const sizeOf = encryption ? storedSizeOf : (bytes: number): number => bytes;
-    const verified = payload.digestNames;
-    const verify = (found: Digests): void => payload.verify(found);
-    data = await writeLarge(call, payload, sizeOf, (source, options) =>
-      write(
-        hashes.pass(source, { slabBytes: slabBytesOf(services, options), verified, verify }),
-        options,
-      ),
-    );
-    digests = await hashes.digests();
-  }
+  return names;
+}
+
+function encrypted(
+  { services }: Call,
+  source: ByteSource,
+  { encryption, partNumber }: StoreOptions,
+  output?: EncryptedOutput,
+): ByteSource {
+  if (encryption === undefined) return source;
+  return encrypt(source, { ...encryption, partNumber }, services.runtime.random, output);
+}
+
+function writeData({ services, bucket }: BucketCall, source: ByteSource, how: WriteDataOptions) {
+  const { redundancy } = bucket;
+  return services.data.write(source, redundancy ? { ...how, redundancy } : how);
+}
+
+async function finish<Result>(
+  call: BucketCall,
+  { data, digests }: { readonly data: WrittenData; readonly digests: Digests },
+  { algorithm, encryption }: StoreOptions,
+  commit: Commit<Result>,
+): Promise<Result> {
   const md5 = digests.MD5 ?? Buffer.alloc(0);
   // The MD5 would tell whoever lacks the client's key what the object holds.
   const isHidden = encryption?.cipher.kind === 'customer';
@@ -110,7 +163,7 @@ export async function store<Result>(
     await call.rights.confirm(call.accessKey);
     return await commit(checksum === undefined ? { data, etag } : { data, etag, checksum });
   } catch (error) {
-    services.data.discard(data);
+    call.services.data.discard(data);
     throw error;
   }
 }
@@ -125,8 +178,6 @@ function slabBytesOf({ transfers }: Services, { expectedBytes = 0 }: WriteDataOp
     : SLAB_BYTES;
 }
 
-type Write<Bytes = ByteSource> = (source: Bytes, options: WriteDataOptions) => Promise<WrittenData>;
-
 /**
  * A fast client streams, if a transfer is free. Any other body is gathered, and handed on in bursts
  * of one block each, so that the hash, the cipher and the writer hold nothing between two bursts.
@@ -135,13 +186,13 @@ async function writeLarge(
   { services, exchange }: Call,
   payload: Payload,
   storedBytesOf: (bytes: number) => number,
-  write: Write<Source>,
+  write: (source: Source, options: WriteDataOptions) => Promise<WrittenData>,
 ): Promise<WrittenData> {
   const { transfers, bursts } = services;
   const { signal } = exchange;
   if (payload.isStored) return await services.copies.run(() => write(payload, { signal }));
   using intake = new Intake(payload, { services, exchange });
-  await intake.fill(SMALL_BLOCK_BYTES);
+  await intake.fill(SAMPLE_BYTES);
   if (!intake.isSlow && transfers.tryAcquire()) {
     const expectedBytes = payload.length && storedBytesOf(payload.length);
     return await write(intake, { signal, expectedBytes }).finally(() => transfers.release());
@@ -166,7 +217,7 @@ async function writeLarge(
   return await write({ read }, { signal, blockBytes: storedBytesOf(BURST_BYTES) }).finally(release);
 }
 
-/** The whole of a payload. Only once it is there does it take one of the buffers in memory. */
+/** The whole of a document. Only once it is there does it take one of the buffers in memory. */
 async function receive(call: Call, payload: Payload): Promise<Buffer> {
   const { services } = call;
   if (payload.length !== undefined && payload.length <= TINY_BODY_BYTES) {
@@ -176,23 +227,9 @@ async function receive(call: Call, payload: Payload): Promise<Buffer> {
   await intake.fill(Number.POSITIVE_INFINITY);
   const { length } = intake;
   if (length > TINY_BODY_BYTES) {
-    await hold(call, length > SMALL_BLOCK_BYTES ? services.largeDocuments : services.buffers);
+    await hold(call, length > SMALL_DOCUMENT_BYTES ? services.largeDocuments : services.buffers);
   }
   return await readAll(intake, length);
-}
-
-async function readAll(source: Source, length: number): Promise<Buffer> {
-  let all: Buffer | undefined;
-  let offset = 0;
-  for (let bytes = await source.read(); bytes !== undefined; bytes = await source.read()) {
-    if (bytes.length === length) all = Buffer.from(bytes.buffer, bytes.byteOffset, length);
-    else if (bytes.length > 0) {
-      all ??= Buffer.alloc(length);
-      all.set(bytes, offset);
-    }
-    offset += bytes.length;
-  }
-  return all ?? Buffer.alloc(0);
 }
 
 /** The verified body of a request that carries a document, or none. */

@@ -53,9 +53,6 @@ export class Exchange {
   /** The bytes of the response that a client at the lowest rate would have read by now. */
   #dueBytes = 0;
   #controller: AbortController | undefined;
-  /** What was read of the body since `keepBody`, and what is to be read again. */
-  #kept: Buffer[] | undefined;
-  #rewound: Buffer[] | undefined;
 
   constructor(
     id: string,
@@ -96,27 +93,14 @@ export class Exchange {
     return this.#controller.signal;
   }
 
-  /** Lets a small body be read a second time. */
-  keepBody(): void {
-    this.#kept = [];
-  }
-
-  /** After `keepBody`: reading begins again. False if the client has timed out or is gone. */
-  rewindBody(): boolean {
-    [this.#rewound, this.#kept] = [this.#kept, undefined];
-    return !this.#mustClose && !this.isGone;
-  }
-
   /** The next bytes of the request body, or undefined at its end. */
   async read(): Promise<Buffer | undefined> {
     this.#sendContinue();
-    if (this.#rewound?.length) return this.#rewound.shift();
     for (;;) {
       const chunk: Buffer | null = this.message.read();
       if (chunk !== null) {
         this.bytesIn += chunk.length;
         this.#noteProgress();
-        this.#kept?.push(chunk);
         return chunk;
       }
       if (this.message.complete) return undefined;
@@ -126,7 +110,7 @@ export class Exchange {
 
   /**
    * Passes the body to `take` as it arrives, until that returns false (true), or the body ends
-   * (false). Each chunk is freed after the call. It does not go with `keepBody`.
+   * (false). Each chunk is freed after the call.
    */
   async flow(take: (bytes: Buffer) => boolean): Promise<boolean> {
     this.#sendContinue();

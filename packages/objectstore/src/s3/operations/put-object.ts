@@ -1,7 +1,7 @@
 import { followsMinio } from '../../model/access/principal.js';
 import { MAX_INLINE_BYTES } from '../../model/inline.js';
 import type { KeyAttributes, ObjectLock, Pairs } from '../../model/namespace.js';
-import type { Conditions, Written } from '../../rpc/api/om-api.js';
+import { type Conditions, GROUP_LEVEL, type Written } from '../../rpc/api/om-api.js';
 import { authorize, obeyDenial, type Subject } from '../access.js';
 import { checksumHeaders, requestedAlgorithm, requestedType } from '../body/checksums.js';
 import type { Payload } from '../body/payload.js';
@@ -63,10 +63,13 @@ export function argumentsOf(
 /** Encryption adds to the bytes. */
 const MAX_INLINE_PAYLOAD_BYTES = MAX_INLINE_BYTES - 4096;
 
-/** The OM moves inline bytes to blocks of the cluster's policy, so not in a bucket with its own. */
+/**
+ * The OM moves inline bytes to blocks of the cluster's policy, so not in a bucket with its own.
+ * Only in a group is it certain that a declined commit has had no effect (spec: O-38a).
+ */
 function isTiny({ level, services, bucket }: BucketCall, { length = 0 }: Payload): boolean {
   const most = Math.min(services.settings.inlineBytes ?? 0, MAX_INLINE_PAYLOAD_BYTES);
-  return level >= 2 && length > 0 && length <= most && bucket.redundancy === undefined;
+  return level >= GROUP_LEVEL && length > 0 && length <= most && bucket.redundancy === undefined;
 }
 
 /** Stores an object, and returns it with the headers of the response. */
@@ -82,13 +85,13 @@ export async function writeObject(
   }
   const { key, attributes, encryption } = object;
   const algorithm = payload.algorithm ?? requestedAlgorithm(headers);
-  const { commits } = call.services;
+  const { commits, inlineOffers } = call.services;
   const confirmed = compact({ ifRevision: call.ifRevision });
-  const write = (isInline: boolean): Promise<Written> =>
-    store(call, payload, { algorithm, encryption, partNumber: 0, isInline }, (stored) =>
-      commits.commit(Object.assign(argumentsOf(call, object), stored, more, confirmed)),
-    );
-  const written = await (isTiny(call, payload) ? commits.upload(write) : write(false));
+  const offers = isTiny(call, payload) ? inlineOffers : undefined;
+  const options = { algorithm, encryption, partNumber: 0, offers };
+  const written = await store(call, payload, options, (stored) =>
+    commits.commit(Object.assign(argumentsOf(call, object), stored, more, confirmed), call.level),
+  );
   const reply = writtenHeaders(call.bucket, key, written, attributes);
   reply.push(
     'ETag',

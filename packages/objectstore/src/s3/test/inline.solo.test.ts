@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { after, test } from 'node:test';
-import { StoreError } from '../../model/errors.js';
 import { inlineOf } from '../../model/inline.js';
 import { S3_VOLUME } from '../../model/namespace.js';
 import { CURRENT, type OmClient, type WrittenData } from '../../rpc/api/om-api.js';
-import { type HttpClient, outcome } from './http-client.test-support.js';
+import { digest, type HttpClient, outcome } from './http-client.test-support.js';
 import { eventually, startTestStore, type TestStore, versioning } from './store.test-support.js';
 
 /** Its OM moves nothing unless a reader needs a block. */
@@ -43,13 +42,13 @@ async function readBlocks(path: string): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
-/** A gateway whose calls to the OM are noted, and pass through `around`. */
-async function watched(around = (call: () => Promise<unknown>, _args: unknown) => call()) {
+/** A gateway whose calls to the OM are noted. */
+async function watched() {
   const calls: string[] = [];
   const om = {
     call(method, args, options) {
       calls.push(method);
-      return around(() => store.om.call(method, args, options), args);
+      return store.om.call(method, args, options);
     },
   } as OmClient;
   return { ...(await store.gateway({ om })), calls };
@@ -129,31 +128,31 @@ test('the OM moves inline bytes by itself', async (t) => {
   assert.equal((await own.alice.send('GET', `${bucket}/a`)).text, 'first');
 });
 
-test('a commit that is declined after it has taken effect is applied once (O-35)', async () => {
-  const bucket = await store.bucket();
-  await store.alice.put(`${bucket}?versioning`, versioning('Enabled'));
-  await using gateway = await watched(async (call, args) => {
-    const result = await call();
-    if ((args as { data?: WrittenData }).data?.inline === undefined) return result;
-    throw new StoreError('NotSupported', 'declined', { details: { needsBlock: true } });
+for (const bytes of [1, 20_000, 1024 * 1024]) {
+  test(`a PUT of ${bytes} bytes reuses a lookup until its bucket changes (O-36)`, async () => {
+    const [bucket, body] = [await store.bucket(), randomBytes(bytes)];
+    await using gateway = await watched();
+    await gateway.client.put(`${bucket}/a`, body);
+    await gateway.client.put(`${bucket}/b`, body);
+    assert.deepEqual(gateway.calls.splice(0), ['lookup', 'commitKeys', 'commitKeys']);
+    await store.alice.put(`${bucket}?versioning`, versioning('Enabled'));
+    const { headers } = await gateway.client.put(`${bucket}/c`, body);
+    assert.deepEqual(gateway.calls, ['commitKeys', 'lookup', 'commitKeys']);
+    assert.match(`${headers['x-amz-version-id']}`, /^\w{8,}$/);
+    assert.equal(headers.etag, `"${digest('md5', body)}"`);
+    assert.deepEqual(await bytesAt(`${bucket}/c`), body);
   });
-  await gateway.client.put(`${bucket}/key`, 'once');
-  assert.deepEqual(gateway.calls, ['lookup', 'commitKey', 'commitKey']);
-  const { items } = await store.om.call('listVersions', { ...refOf(bucket), limit: 9 });
-  assert.equal(items.length, 1);
-});
+}
 
-test('a second tiny PUT needs no lookup, and follows a change of its bucket (O-36)', async () => {
-  const bucket = await store.bucket();
-  await using gateway = await watched();
-  await gateway.client.put(`${bucket}/a`, 'a');
-  await gateway.client.put(`${bucket}/b`, 'b');
-  assert.deepEqual(gateway.calls.splice(0), ['lookup', 'commitKey', 'commitKey']);
-  await store.alice.put(`${bucket}?versioning`, versioning('Enabled'));
-  const { headers } = await gateway.client.put(`${bucket}/c`, 'the same body');
-  assert.deepEqual(gateway.calls, ['commitKey', 'lookup', 'commitKey']);
-  assert.match(`${headers['x-amz-version-id']}`, /^\w{8,}$/);
-  assert.equal(`${await bytesAt(`${bucket}/c`)}`, 'the same body');
+test('a wrong body is judged by a new lookup, and is not read again (O-36a)', async () => {
+  const [bucket, body] = [await store.bucket(), randomBytes(100_000)];
+  const second = await store.createKey({ user: 'alice' });
+  const wrong = { body, headers: { 'content-md5': digest('md5', 'other', 'base64') } };
+  await second.put(`${bucket}/a`, body);
+  await second.expect('400 BadDigest', `PUT ${bucket}/b`, wrong);
+  await second.put(`${bucket}/a`, body);
+  await store.om.call('revokeAccessKey', { id: second.credentials!.accessKeyId });
+  await second.expect('403 InvalidAccessKeyId', `PUT ${bucket}/b`, wrong);
 });
 
 test('a right that was taken away allows no further PUT (O-36)', async () => {

@@ -1,8 +1,10 @@
 /** The occasions for the mutants of the keys of the OM, and its clock. */
 import { SNAPSHOT_OPERATION, SYNC_OPERATION, TRASH_OPERATION } from '../../sim/settings.js';
-import { type Occasion, ONE, THREE } from './occasion.js';
+import { type Occasion, ONE, THREE, thrice } from './occasion.js';
 
 const TRASH = { ...ONE, clients: 4, operations: [TRASH_OPERATION] };
+
+const GROUPS = { clients: 3, operations: ['put several at once', 'get'] };
 
 export const OM_OCCASIONS: readonly Occasion[] = [
   {
@@ -12,6 +14,12 @@ export const OM_OCCASIONS: readonly Occasion[] = [
     afterMs: 14_000,
     shape: ONE,
   },
+  {
+    title: /^rule groups: a group that is slow/,
+    faults: thrice('leader lost within a group'),
+    shape: { ...THREE, ...GROUPS },
+  },
+  { title: /^rule groups: /, faults: [], shape: { ...ONE, ...GROUPS } },
   { title: /^rule a single node believes/, faults: ['clock step'], shape: ONE },
   { title: /^rule the leader trusts/, faults: ['clock step'], shape: THREE },
   {

@@ -1,7 +1,7 @@
 /** Nodes that die, stop or stand still, and clocks that jump. */
 import type { Machine } from '../world/machine.js';
 import { anyEnd, type Fault, type FaultContext, whileDown } from './fault.js';
-import { atStep } from './steps.js';
+import { atGroup, atStep } from './steps.js';
 
 const DAY_MS = 86_400_000;
 
@@ -56,6 +56,14 @@ async function pause({ run, machine, durationMs, tell }: FaultContext): Promise<
   process.thaw();
 }
 
+/** The gateway repeats the group at the next leader, and sends later ones beside it meanwhile. */
+async function loseLeaderInGroup(context: FaultContext): Promise<void> {
+  const machine = await atGroup(context);
+  if (machine === undefined) return;
+  if (context.random.chance(30)) await pause({ ...context, machine });
+  else await crash(context, [machine], ' within a group of keys');
+}
+
 /** A restart cannot tell a wrong clock unless two other members know the time. */
 async function stepClock({ run, random, machine, durationMs, tell }: FaultContext): Promise<void> {
   if (run.machines.some(({ wallShiftMs }) => wallShiftMs !== 0)) return;
@@ -85,6 +93,7 @@ export const PROCESS_FAULTS: readonly Fault[] = [
       return whileDown([machine], anyEnd(random), () => run.during(durationMs / 4));
     },
   },
+  { name: 'leader lost within a group', weight: 4, run: loseLeaderInGroup },
   { name: 'pause', weight: 6, run: pause },
   { name: 'clock step', weight: 6, run: stepClock },
 ];

@@ -1,5 +1,6 @@
 import type { DiskUse } from 'kontiki/internal/simulator';
 import type { DatanodeCommand, HeartbeatReply } from '#src/rpc/api/heartbeat-api.js';
+import { keysOf } from '../key-groups.js';
 import type { Observer } from '../observer.js';
 import type { Machine } from '../world/machine.js';
 import type { FaultContext } from './fault.js';
@@ -62,6 +63,16 @@ export function atCommand(
       };
       // The datanode gets the failure.
       reply.then(look, () => undefined);
+    },
+  }));
+}
+
+/** Resolves to the first member that applies a group of several keys, before it can reply. */
+export function atGroup(context: FaultContext): Promise<Machine | undefined> {
+  return atEvent(context, (found) => ({
+    onCommand(machine, _service, logged) {
+      if (keysOf(logged).length > 1 && !machine.isClone) found(machine);
+      return undefined;
     },
   }));
 }

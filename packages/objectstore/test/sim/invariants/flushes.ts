@@ -1,6 +1,7 @@
 /** The databases stay close to their disks, which bounds their memory and the replay of a log. */
 import { RESULTS } from '#src/db/executor.js';
 import { numberKey } from '#src/db/keys.js';
+import { loggedIdOf } from '../key-groups.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 
@@ -17,7 +18,7 @@ export function flushes(run: Run): Observer {
       if (method !== 'commitKey' || !run.isCalm) return;
       // The caller gets the failure.
       reply.then(
-        () => answeredAtMs.set(requestId, run.nowMs),
+        () => answeredAtMs.set(loggedIdOf(requestId), run.nowMs),
         () => undefined,
       );
     },

@@ -17,6 +17,7 @@ import { indexOrder } from './index-order.js';
 import { inlineBytes } from './inline-bytes.js';
 import { keptBlocks } from './kept-blocks.js';
 import { keptLookups } from './kept-lookups.js';
+import { keyGroups } from './key-groups.js';
 import { linearizability } from './linearizability.js';
 import { committedReplies, freshLookups } from './log-order.js';
 import { metadataCopies } from './metadata-copies.js';
@@ -50,6 +51,7 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   listeners,
   acknowledgedBlocks,
   inlineBytes,
+  keyGroups,
   heartbeats,
   identities,
   writeOffs,

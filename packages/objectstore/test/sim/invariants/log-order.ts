@@ -6,6 +6,7 @@
 
 import { SimFolder } from 'kontiki/internal/simulator';
 import type { GroupMembers } from '#src/rpc/api/group-api.js';
+import { loggedIdOf } from '../key-groups.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { HOME, type Machine } from '../world/machine.js';
@@ -59,7 +60,7 @@ export function hasRequest(
   if (!(folder instanceof SimFolder)) return false;
   for (const [, { durable }] of tree.files(folder, '')) {
     const bytes = Buffer.from(durable.buffer, durable.byteOffset, durable.length);
-    if (bytes.includes(`${requestId}"`)) return true;
+    if (bytes.includes(`${loggedIdOf(requestId)}"`)) return true;
   }
   return false;
 }

@@ -33,8 +33,6 @@ const PROOF_VALID_MS = 60_000;
 
 /** Keeps the ledger: a block is needed from its commit until the OM asks for its deletion. */
 export function bookkeeping(run: Run): Observer {
-  /** The requests with inline bytes that may have taken effect without a reply. */
-  const unanswered = new Set<string>();
   const commit = (data: WrittenData, isUsed: Promise<boolean>, isTentative: boolean): void => {
     const { blocks, isNew } = run.ledger.committing(data, isTentative);
     for (const block of isNew ? blocks : []) run.emit((one) => one.onAcknowledged?.(block));
@@ -60,7 +58,7 @@ export function bookkeeping(run: Run): Observer {
         run.tolerance.sawChange(numberOfKey(key), row !== undefined && row.state !== 'closed');
       }
     },
-    onCall(from, { service, method, args, requestId }, reply) {
+    onCall(from, { service, method, args }, reply) {
       if (from?.isClone) return;
       if (service === 'scm' && method === 'deleteBlocks') {
         const { blocks } = args as Parameters<ScmApi['deleteBlocks']>[0];
@@ -84,15 +82,11 @@ export function bookkeeping(run: Run): Observer {
       }
       if (method !== 'commitKey' && method !== 'commitPart') return;
       const { data, ifRevision } = args as { data: WrittenData; ifRevision?: number };
-      if (data.inline !== undefined) {
-        reply.catch((error) => error?.details?.needsBlock || unanswered.add(requestId));
-        return;
-      }
-      const isRepeated = unanswered.has(requestId);
+      if (data.inline !== undefined) return;
       commit(
         data,
-        reply.then(() => !isRepeated),
-        isRepeated || ifRevision !== undefined,
+        reply.then(() => true),
+        ifRevision !== undefined,
       );
     },
   };

@@ -87,15 +87,24 @@ function getRange(context: OperationContext): Promise<unknown> {
   });
 }
 
-function putIfAbsent({ run, random, endpoint }: OperationContext): Promise<unknown> {
+function putIfAbsent({ run, random, endpoint }: OperationContext, key: string): Promise<unknown> {
   const { value, bytes } = run.ledger.newContent([drawSize(run, random)]);
   const input = {
     kind: 'compareAndSet',
-    key: contendedKey(random),
+    key,
     expected: undefined,
     value,
   } as const;
   return run.history.call(endpoint.name, [input], () => endpoint.put(input.key, bytes, true));
+}
+
+/** The uploads reach one gateway together, and so form groups. Some race for one key. */
+function putSeveral(context: OperationContext): Promise<unknown> {
+  const { run, random, gateway } = context;
+  const own = { ...context, endpoint: gateway };
+  const raced = `${FLAT}/raced/${run.history.written.size}`;
+  const one = () => (random.chance(50) ? putIfAbsent(own, raced) : put(own, newKey(context)));
+  return Promise.all(Array.from({ length: 3 + random.below(6) }, one));
 }
 
 function putParts(context: OperationContext): Promise<unknown> {
@@ -207,7 +216,7 @@ export const OPERATIONS: readonly Operation[] = [
   { name: 'delete', weight: 9, run: (context) => remove(context, storedKey(context)?.[0]) },
   { name: 'delete contended', weight: 4, run: (one) => remove(one, contendedKey(one.random)) },
   { name: 'get a range', weight: 3, run: getRange },
-  { name: 'put if absent', weight: 4, run: putIfAbsent },
+  { name: 'put if absent', weight: 4, run: (one) => putIfAbsent(one, contendedKey(one.random)) },
   { name: 'put in parts', weight: 4, run: putParts },
   { name: 'abort a put', weight: 4, run: abortPut },
   { name: 'copy', weight: 5, run: copy },
@@ -223,4 +232,5 @@ export const OPERATIONS: readonly Operation[] = [
   ...SYNC_OPERATIONS,
   ...SNAPSHOT_OPERATIONS,
   ...IMPORT_OPERATIONS,
+  { name: 'put several at once', weight: 4, run: putSeveral },
 ];

@@ -3,9 +3,11 @@ import type { SimProcess } from 'kontiki/internal/simulator';
 import { logEventOf } from '#src/common/log-events.js';
 import { simulatedEngine } from '#src/db/engine/simulated-engine.test-support.js';
 import type { InstanceEngine, StoredRows } from '#src/db/engine/types.js';
+import type { CommandResult } from '#src/db/executor.js';
 import type { CommandObserver } from '#src/db/state-machine.js';
 import type { Platform } from '#src/node/platform.js';
 import { type ServiceGroup, type StoreRuntime, transportOf } from '#src/rpc/transport.js';
+import { commandsOf } from '../key-groups.js';
 import { WEBHOOK } from '../model/events.js';
 import type { DatabaseName } from '../observer.js';
 import type { Run } from '../run.js';
@@ -124,12 +126,15 @@ function engineOf(run: Run, machine: Machine, process: SimProcess): InstanceEngi
 }
 
 function commandObserverOf(run: Run, machine: Machine): CommandObserver {
-  return (...command) => {
-    const waiting: ReturnType<CommandObserver>[] = [];
-    run.emit(
-      (observer) => observer.onCommand && waiting.push(observer.onCommand(machine, ...command)),
-    );
-    return (outcome) => run.guard(() => waiting.map((tell) => tell?.(outcome)));
+  return (service, entry, database) => {
+    const waiting: ((outcome: CommandResult) => void)[] = [];
+    for (const [command, outcomeIn] of commandsOf(entry)) {
+      run.emit((observer) => {
+        const tell = observer.onCommand?.(machine, service, command, database);
+        if (tell !== undefined) waiting.push((outcome) => tell(outcomeIn(outcome)));
+      });
+    }
+    return (outcome) => run.guard(() => waiting.map((tell) => tell(outcome)));
   };
 }
 

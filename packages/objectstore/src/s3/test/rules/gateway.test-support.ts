@@ -300,7 +300,7 @@ export function describeGateway(store: TestStore): void {
       await using gateway = await store.gateway({ om, accessLog: (line) => lines.push(line) });
       await gateway.client.put(`${b}/a%0A%C2%9B`, 'data');
       await gateway.client.get(`${b}/a%0A%C2%9B`);
-      assert.deepEqual(calls, ['lookup', 'commitKey', 'lookup']);
+      assert.deepEqual(calls, ['lookup', 'commitKeys', 'lookup']);
       await collect(await gateway.client.open('GET', `${b}?X-Amz-Signature=secret`, {}));
       await eventually('all are logged', () => lines.length === 3);
       assert.doesNotMatch(lines.join(), /secret|[^ -~]/);

@@ -1,0 +1,75 @@
+/** Commits several keys in one log entry, each as if it had an entry of its own (spec: O-38). */
+
+import * as v from 'valibot';
+import type { Command } from '../../db/definition.js';
+import { isRefusal } from '../../db/executor.js';
+import type { Reader } from '../../db/types.js';
+import { type ErrorRecord, toErrorRecord } from '../../model/errors.js';
+import {
+  type CommitResult,
+  GROUP_LEVEL,
+  type KeyCommit,
+  MAX_GROUP_KEYS,
+} from '../../rpc/api/om-api.js';
+import { fields, type PreparedCommand } from './method-types.js';
+import { listOf } from './schemas.js';
+
+/**
+ * A key as it is logged. The refusal of a key before the log is logged in its place, so that one
+ * stored result answers every attempt of the group, whichever leader has logged it (spec: O-38a).
+ */
+type Member = KeyCommit | { readonly error: ErrorRecord };
+type Group = { readonly keys: readonly Member[] };
+
+const parseList = fields<{ keys: unknown[] }>({ keys: listOf(v.unknown(), MAX_GROUP_KEYS) });
+
+function orRefusal(check: () => KeyCommit): Member {
+  try {
+    return check();
+  } catch (error) {
+    if (!isRefusal(error)) throw error;
+    return { error: toErrorRecord(error) };
+  }
+}
+
+export function parseGroup(args: unknown, parseKey: (key: unknown) => KeyCommit): Group {
+  return { keys: parseList(args).keys.map((key) => orRefusal(() => parseKey(key))) };
+}
+
+/** `admit` runs on the leader. It returns what is logged for a key, or throws its refusal. */
+export function groupOf(
+  single: PreparedCommand<'commitKey', undefined>,
+  admit: (args: KeyCommit, rows: Pick<Reader, 'get'>) => KeyCommit,
+): PreparedCommand<'commitKeys', undefined> {
+  const group: Command<Group, { results: CommitResult[] }> = {
+    since: GROUP_LEVEL,
+    parse: (args) => parseGroup(args, single.parse),
+    conceal: ({ keys }, rows) => ({
+      keys: keys.map((key) => ('error' in key ? key : orRefusal(() => admit(key, rows)))),
+    }),
+    prefetch(reader, { keys }) {
+      const load = async (key: Member) => 'error' in key || (await single.prefetch?.(reader, key));
+      return Promise.allSettled(keys.map(load));
+    },
+    async apply(tx, { keys }, context) {
+      const results: CommitResult[] = [];
+      for (const key of keys) {
+        if ('error' in key) {
+          results.push(key);
+          continue;
+        }
+        tx.savepoint();
+        try {
+          results.push(await single.apply(tx, key, context));
+        } catch (error) {
+          if (!isRefusal(error)) throw error;
+          tx.rollBack();
+          await single.onRefusal?.(tx, key, context);
+          results.push({ error: toErrorRecord(error) });
+        }
+      }
+      return { results };
+    },
+  };
+  return group as PreparedCommand<'commitKeys', undefined>;
+}
