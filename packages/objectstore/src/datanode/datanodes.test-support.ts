@@ -108,7 +108,9 @@ export class TestNode {
     this.directory = directory;
     this.#options = options;
     this.disks = Array.from({ length: options.disks ?? 1 }, (_, n) => `${directory}/disk${n}`);
-    this.settings = { compactionDelayMs: 10, diskReserveBytes: 0, ...options.settings };
+    // With packs of this size, a piece above 256 KiB gets a file, which a test can damage.
+    const defaults = { compactionDelayMs: 10, diskReserveBytes: 0, packBytes: 2 * MIB };
+    this.settings = { ...defaults, ...options.settings };
   }
 
   get last(): Heartbeat | undefined {

@@ -65,7 +65,7 @@ export class Channel<Own, Other> {
     this.#options = options;
   }
 
-  /** Attached bytes are copied at once. */
+  /** Attached bytes are copied at once, unless they are in shared memory. */
   call<Name extends MethodName<Other>>(
     name: Name,
     args: ArgsOf<Other, Name>,
@@ -154,7 +154,7 @@ export class Channel<Own, Other> {
     }
     const at = this.#attachments.length;
     this.#items.push(JSON.stringify([id, kind, at, { ...value, attached: undefined }]));
-    if (attached instanceof Uint8Array) {
+    if (attached instanceof Uint8Array && !(attached.buffer instanceof SharedArrayBuffer)) {
       // A clone would take all of the buffer that the bytes are a view of.
       const copy = new Uint8Array(attached);
       this.#moved.push(copy.buffer);

@@ -1,8 +1,10 @@
 import type { Logger, RaftProperties, RaftServer, TlsOptions } from 'kontiki';
 import type { Scheduler } from '../common/scheduler.js';
 import type { BlockRef, NodeRef } from '../model/blocks.js';
+import type { StoreError } from '../model/errors.js';
 import type { Finding } from '../model/findings.js';
 import type { Redundancy } from '../model/redundancy.js';
+import type { DatanodeRequest } from '../proto/datanode-types.js';
 import type { DiskReport } from './api/heartbeat-api.js';
 import type { ClusterDescription, ScrubStatus } from './api/node-api.js';
 import type { ControlHandler } from './control/control-protocol.js';
@@ -128,6 +130,8 @@ export interface DatanodeRole extends Role {
     LocalBlocks & {
       /** Of a block or its data pieces, those that a reader would get now. It never fails. */
       placesOf(block: BlockRef): Promise<PlacedBlock[]>;
+      /** Resolves to the failure of each piece, if it has one. It has no deadline. */
+      writePieces(pieces: readonly DatanodeRequest[]): Promise<(StoreError | undefined)[]>;
     };
   /** The paths of the disks that work, and are not slow. */
   readonly promptDisks: readonly string[];

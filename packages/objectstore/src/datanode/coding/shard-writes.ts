@@ -5,7 +5,7 @@
  */
 
 import { levelOf } from '../../db/levels.js';
-import { MAX_BLOCK_BYTES, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
+import { MAX_BLOCK_BYTES } from '../../model/blocks.js';
 import { type Chunk, chunkOf, digestOf, lengthOf, matchesChunk } from '../../model/checksums.js';
 import { StoreError } from '../../model/errors.js';
 import {
@@ -16,6 +16,7 @@ import {
   type WholeBlock,
 } from '../../model/pieces.js';
 import type { DatanodeRequest } from '../../proto/datanode-types.js';
+import { isPackedPiece, LARGER_PIECES_LEVEL } from '../../rpc/datanode/packed-pieces.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
 import type { Environment } from '../environment.js';
 import type { Container } from '../storage/container.js';
@@ -101,11 +102,12 @@ export class ShardWrites {
   }
 
   async #write(container: Container, request: DatanodeRequest): Promise<void> {
-    const { localId, chunk = NO_CHUNK, whole, chunks } = request;
+    const { localId, chunk = NO_CHUNK, whole } = request;
+    const { index, settings } = this.#environment;
     const data = (request.chunk && request.data) ?? NO_BYTES;
     container.disk?.consume(data.length);
     this.#environment.metrics.written.increment(data.length);
-    if (whole !== undefined && chunks.length <= 1 && data.length <= SMALL_BLOCK_BYTES) {
+    if (isPackedPiece(request, levelOf(index) >= LARGER_PIECES_LEVEL ? settings.packBytes : 0)) {
       return await this.#commitRecord(container, request, { chunk, data });
     }
     await container.openBlock(localId).write(chunk, data);

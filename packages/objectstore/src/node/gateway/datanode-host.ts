@@ -1,7 +1,7 @@
 /** The main thread's side of one gateway thread's use of the local datanode. */
 import { RaftGroupId } from 'kontiki';
 import { loanOf } from 'kontiki/internal';
-import { StoreError } from '../../model/errors.js';
+import { StoreError, toErrorRecord } from '../../model/errors.js';
 import { decodeRequest } from '../../proto/datanode-request.js';
 import type { Handlers } from '../../rpc/channel.js';
 import type { Draft } from '../../rpc/datanode/drafts.js';
@@ -31,8 +31,10 @@ export class DatanodeHost {
       return { attached };
     },
     noteRead: ({ bytes }) => this.#current()?.reads.noteRead(bytes),
-    writePiece: async ({ attached }) => {
-      await this.#datanode().reads.call(decodeRequest(attached), undefined);
+    writePieces: async ({ attached, ends }) => {
+      const pieces = ends.map((end, n) => decodeRequest(attached.subarray(ends[n - 1] ?? 0, end)));
+      const failures = await this.#datanode().reads.writePieces(pieces);
+      return { failures: failures.map((failure) => (failure ? toErrorRecord(failure) : null)) };
     },
     submit: async ({ group, attached }) => {
       const reply = await this.#datanode().writes.submit(RaftGroupId.parse(group), attached);

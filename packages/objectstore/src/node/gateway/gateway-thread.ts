@@ -169,7 +169,7 @@ export class GatewayThread {
 
   #connect(setup: ThreadSetup, drives: ThreadDrives, logger: Logger): Omit<Parts, 'gateway'> {
     const channel = this.#channel;
-    const { node, hasDatanode, cluster } = setup;
+    const { node, hasDatanode, cluster, packBytes } = setup;
     const tls = setup.certificates.cluster;
     const own = this.#platform.runtime;
     const runtime = setup.conditions.moves
@@ -179,7 +179,7 @@ export class GatewayThread {
     const reads = hasDatanode ? new ThreadReads({ channel, runtime, promptDisks }) : undefined;
     const local = { address: node.address, dispatch: this.#dispatcher(setup, reads) };
     const connections = new Connections({ tls, runtime, local });
-    const writes = new ThreadWrites({ nodeId: node.id, channel, drives, runtime });
+    const writes = new ThreadWrites({ nodeId: node.id, channel, drives, runtime, packBytes });
     const client = new ClusterClient({
       cluster,
       connections,

@@ -125,6 +125,7 @@ function setupOf(
     transfer: transferSettingsOf(options.transfer),
     raft: { datanode: options.datanode, properties: options.properties },
     diskTimeoutMs: datanodeSettingsOf(options).diskTimeoutMs,
+    packBytes: datanodeSettingsOf(options).packBytes,
     logLevels: LOG_LEVELS.filter((level) => logger.isEnabled(level)),
   };
 }

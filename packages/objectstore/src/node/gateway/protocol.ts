@@ -6,6 +6,7 @@ import type { TransferSettings } from '../../client/settings.js';
 import type { SeenStamps } from '../../db/row-stamps.js';
 import type { AuditLine } from '../../model/audit.js';
 import type { NodeRef } from '../../model/blocks.js';
+import type { ErrorRecord } from '../../model/errors.js';
 import type { ClusterDescription } from '../../rpc/api/node-api.js';
 import type { ControlRequest } from '../../rpc/control/control-protocol.js';
 import type { Empty } from '../../rpc/control/service.js';
@@ -35,6 +36,7 @@ export interface ThreadSetup {
   /** The options from which the settings of the pipelines' clients follow. */
   readonly raft: Pick<NodeOptions, 'datanode' | 'properties'>;
   readonly diskTimeoutMs: number;
+  readonly packBytes: number;
   readonly logLevels: readonly LogLevel[];
   readonly source: ConnectionSource;
   readonly tally: ArrayBufferLike;
@@ -86,8 +88,10 @@ export interface DatanodeApi {
   place(args: BlockRange): BlockPlace | undefined;
   read(args: BlockRange): Bytes;
   noteRead(args: { readonly bytes: number }): void;
-  /** A WriteChunk with all of a piece that goes into a pack. */
-  writePiece(args: Bytes): void;
+  /** WriteChunks that end at these offsets, each with all of a piece that goes into a pack. */
+  writePieces(args: Bytes & { readonly ends: readonly number[] }): {
+    readonly failures: readonly (ErrorRecord | null)[];
+  };
   /** The reply of the pipeline's leader. Undefined unless this node leads it. */
   submit(
     args: Bytes & { readonly group: string },

@@ -2,12 +2,12 @@
 import type { RaftGroupId, Runtime, Timer } from 'kontiki';
 import { unlessAborted } from 'kontiki/internal';
 import { within } from '../../common/time.js';
-import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
-import { encodeRequest } from '../../proto/datanode-request.js';
 import { type DatanodeRequest, type DatanodeResponse, Result } from '../../proto/datanode-types.js';
+import { isPackedPiece } from '../../rpc/datanode/packed-pieces.js';
 import type { LocalReply, LocalStream, WriteTarget } from '../../rpc/datanode/write-target.js';
 import { type DatanodeChannel, DraftWriter } from './draft-writer.js';
+import { notStoredInTime, PieceBatches, type PieceBatchesOptions } from './piece-batches.js';
 import type { OpenDraft } from './protocol.js';
 import type { ThreadDrives } from './thread-drives.js';
 
@@ -20,19 +20,19 @@ const SEGMENT_TIMEOUT_MS = 15_000;
 
 export interface ThreadWritesOptions {
   readonly nodeId: string;
-  readonly channel: DatanodeChannel;
+  readonly channel: DatanodeChannel & PieceBatchesOptions['channel'];
   readonly drives: Pick<ThreadDrives, 'at'>;
   readonly runtime: Pick<Runtime, 'timers'>;
+  /** The datanode's setting. */
+  readonly packBytes: number;
 }
 
-/** Whether a WriteChunk is a segment of a piece that gets a file of its own. */
-const isSegment = ({ data, whole, chunks }: DatanodeRequest): boolean =>
-  data !== undefined &&
-  (whole === undefined || chunks.length > 1 || data.length > SMALL_BLOCK_BYTES);
+const STORED: DatanodeResponse = { result: Result.SUCCESS };
 
 export class ThreadWrites implements WriteTarget {
   readonly nodeId: string;
   readonly #options: ThreadWritesOptions;
+  readonly #batches: PieceBatches;
   readonly #followed = new Set<string>();
   /** The pieces that wait for their next segments. */
   readonly #pieces = new Map<string, { readonly writer: DraftWriter; readonly timer: Timer }>();
@@ -40,6 +40,7 @@ export class ThreadWrites implements WriteTarget {
   constructor(options: ThreadWritesOptions) {
     this.nodeId = options.nodeId;
     this.#options = options;
+    this.#batches = new PieceBatches({ ...options, timeoutMs: SEGMENT_TIMEOUT_MS });
   }
 
   submit({ uuid: group }: RaftGroupId, message: Uint8Array): Promise<LocalReply> | undefined {
@@ -68,18 +69,15 @@ export class ThreadWrites implements WriteTarget {
 
   /** For WriteChunk. It fails as a connection would, so that a writer moves on from a slow disk. */
   async call(request: DatanodeRequest, signal: AbortSignal | undefined): Promise<DatanodeResponse> {
-    const work = isSegment(request) ? this.#writeSegment(request) : this.#sendPiece(request);
-    const response = work.then(() => ({ result: Result.SUCCESS }));
-    const timely = within(this.#options.runtime, SEGMENT_TIMEOUT_MS, response);
-    const done = await unlessAborted(timely, signal);
-    if (done !== undefined) return done;
-    const text = `this node's datanode has not stored a piece within ${SEGMENT_TIMEOUT_MS} ms`;
-    throw new StoreError('Unavailable', text);
-  }
-
-  #sendPiece(request: DatanodeRequest): Promise<void> {
-    const attached = Buffer.concat([encodeRequest(request), request.data ?? new Uint8Array(0)]);
-    return this.#options.channel.call('writePiece', { attached });
+    const { runtime, packBytes } = this.#options;
+    if (request.data === undefined || isPackedPiece(request, packBytes)) {
+      await unlessAborted(this.#batches.write(request), signal);
+      return STORED;
+    }
+    const response = this.#writeSegment(request).then(() => STORED);
+    const done = await unlessAborted(within(runtime, SEGMENT_TIMEOUT_MS, response), signal);
+    if (done === undefined) throw notStoredInTime(SEGMENT_TIMEOUT_MS);
+    return done;
   }
 
   /** See `ShardWrites.write`. */

@@ -11,6 +11,8 @@ import type { ThreadPlatform } from '../gateway/platform.js';
 import { machinePlatform, type Platform } from '../platform.js';
 
 const SYNCS = ['sync', 'datasync', 'writeThrough'] as const;
+/** A thread reports its requests by a timer, however many there are. */
+const ONLY_METRICS = /^\[\[0,"served",-1,\{[^{}]*\}\]\]$/;
 /** The SCM works for containers, and not for requests. */
 const isOfRequests = (directory: string): boolean => !/[\\/]scm[\\/]/.test(directory);
 
@@ -99,7 +101,7 @@ export class CostCounters {
       const handle = real.start({
         onExit,
         onMessage: (batch) => {
-          this.totals.messages++;
+          if (!ONLY_METRICS.test(batch.text)) this.totals.messages++;
           onMessage(batch);
         },
       });
