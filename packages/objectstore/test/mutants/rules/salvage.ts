@@ -24,7 +24,7 @@ const TESTED: readonly (readonly [Row, NamedTest])[] = [
     [
       'salvage: no block is recounted',
       'node/recovery/seed.ts',
-      "missing && name === 'om'",
+      "missing !== undefined && name === 'om'",
       'false',
     ],
     [OF_NODES, 'restore loses only'],
