@@ -44,7 +44,7 @@ export interface FailoverConnections {
   readonly peers: readonly RaftPeer[];
   has(id: RaftPeerId): boolean;
   reset(id: RaftPeerId): void;
-  moved(id: RaftPeerId): void;
+  moved(id: RaftPeerId, isCertain?: boolean): void;
   backoffMs(id: RaftPeerId): number;
 }
 
@@ -226,7 +226,7 @@ export class LeaderTracker {
     }
     if (suggested !== undefined && hasAddress(suggested)) this.#connections.addPeers([suggested]);
     // The hint names the server that was asked, so another server now has its address.
-    if (suggested?.id === serverId) this.#connections.moved(serverId);
+    if (suggested?.id === serverId) this.#connections.moved(serverId, true);
     const usable = suggested !== undefined && this.#isReachable(suggested);
     this.#onFailure(serverId, error, usable ? suggested.id : undefined);
   }

@@ -107,7 +107,8 @@ function startRound(
       lastEntry: s.log.lastEntry,
       emptyCommit: s.commitIndex < 0,
       // A transfer target that failed to take over has no veto.
-      mayWin: (id) => s.priorityCounts && s.transferBackoff.isOver(id, s.nowMs),
+      mayWin: (id) =>
+        s.priorityCounts && s.transferBackoff.isOver(id, s.nowMs) && !s.advice.avoided.includes(id),
     }),
     awaiting: s.pendingMetadata,
     deadlineMs: Number.POSITIVE_INFINITY,

@@ -15,6 +15,7 @@ import { onAppendRequest, onDurable } from './follow.js';
 import { replyForwarded } from './forwarded-votes.js';
 import * as install from './install.js';
 import { appendMetadata, leaderDeadlineMs, onLeaderTick } from './lead.js';
+import type { LeaderAdvice } from './leader-advice.js';
 import { hasLease } from './lease.js';
 import { closeEngine, failLog, startEngine } from './life-cycle.js';
 import { setConfiguration } from './membership.js';
@@ -30,7 +31,7 @@ import type {
   VoteRequest,
 } from './messages.js';
 import { checkOwnProgress } from './own-progress.js';
-import { readIndex } from './read-index.js';
+import { provenReadIndex, readIndex } from './read-index.js';
 import { commitSend, nextFor, standInHeartbeat } from './replicate.js';
 import { onAppendReply, onAppendStreamEnded } from './replies.js';
 import { createRoleChanges } from './roles.js';
@@ -351,6 +352,10 @@ class Engine implements RaftEngine {
     readIndex(this.#at(nowMs), readId, baseIndex);
   }
 
+  provenReadIndex(followerId: RaftPeerId, term: number, baseIndex?: number): number | undefined {
+    return provenReadIndex(this.#s, followerId, term, baseIndex);
+  }
+
   setVisibleIndex(index: number, nowMs: number): void {
     const s = this.#at(nowMs);
     if (index === s.visibleIndex) return;
@@ -418,6 +423,13 @@ class Engine implements RaftEngine {
 
   setStateTrust(trust: StateTrust): void {
     this.#s.stateTrust = trust;
+  }
+
+  advise(advice: LeaderAdvice, nowMs: number): void {
+    const s = this.#at(nowMs);
+    s.advice = advice;
+    const mustAct = advice.isCutOff === true || advice.successor !== undefined;
+    if (mustAct && s.leader !== undefined) s.leader.tickAtMs = Math.min(s.leader.tickAtMs, nowMs);
   }
 
   expectSilence(untilMs: number): void {

@@ -29,7 +29,8 @@ export function checkOwnProgress(s: CoreState): boolean {
   } else if (isOnlyObstacle(s, leader)) {
     s.unprovenStallsMs = [...recentStalls(s), s.nowMs];
     stepDown(s, 'NO_PROGRESS');
-  } else yieldIfAppliesStall(s, leader);
+  } else if (s.advice.isCutOff === true) stepDown(s, 'NO_PROGRESS');
+  else yieldIfAppliesStall(s, leader);
   return s.leader !== undefined;
 }
 

@@ -1,7 +1,8 @@
+import type { RaftPeerId } from '../protocol/ids.js';
 import type { LeaderState, VoterValue } from './leader-state.js';
 import { hasLease } from './lease.js';
 import type { Progress } from './progress.js';
-import { isSingleton, type QuorumIndices } from './quorum.js';
+import { hasMajority, isSingleton, type QuorumIndices } from './quorum.js';
 import type { CoreState } from './state.js';
 
 /** The shortest time between heartbeats for reads to a follower that the quorum did not need. */
@@ -28,6 +29,24 @@ export function readIndex(s: CoreState, readId: number, baseIndex = s.commitInde
   }
   leader.reads.add(readId, index, s.nowMs + s.config.readTimeoutMs);
   for (const record of leader.records.values()) askForConfirmation(s, leader, record);
+}
+
+/**
+ * A follower sends its term with its request, after its reads have arrived. Terms only rise, so if
+ * that is this leader's term, neither server had voted in a later term when the reads arrived. If
+ * the two are a majority, as of three voters, no later leader existed then, which is all that a
+ * round of heartbeats would show (spec: consensus 7.4).
+ */
+export function provenReadIndex(
+  s: CoreState,
+  followerId: RaftPeerId,
+  followerTerm: number,
+  baseIndex = s.commitIndex,
+): number | undefined {
+  if (s.leader === undefined || followerTerm !== s.term) return undefined;
+  const isWitness = (id: RaftPeerId): boolean => id === s.selfId || id === followerId;
+  if (!hasMajority(s.configurations.current, isWitness)) return undefined;
+  return Math.max(baseIndex, s.leader.startIndex);
 }
 
 function needsNoRound(s: CoreState, leader: LeaderState): boolean {

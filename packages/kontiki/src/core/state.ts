@@ -12,6 +12,7 @@ import type { FollowerTimer } from './follower-timer.js';
 import type { ForwardedVote } from './forwarded-votes.js';
 import { HardState } from './hard-state.js';
 import { HeldAppends } from './held-appends.js';
+import { type LeaderAdvice, NO_ADVICE } from './leader-advice.js';
 import type { LeaderState } from './leader-state.js';
 import { LogIndices } from './log-indices.js';
 import { LogView } from './log-view.js';
@@ -135,6 +136,7 @@ export class CoreState implements Candidate {
   /** No election is started (spec: H-12). */
   electionsPaused = false;
   stateTrust: StateTrust = 'trusted';
+  advice: LeaderAdvice = NO_ADVICE;
   /** See `RaftEngine.expectSilence`. */
   silence: { readonly term: number; readonly untilMs: number } | undefined;
   /** The division is paused (spec: consensus 1.6). */
@@ -344,6 +346,7 @@ export class CoreState implements Candidate {
     const sinceStallMs = this.nowMs - (this.unprovenStallsMs.at(-1) ?? Number.NEGATIVE_INFINITY);
     const hasGivenWay = this.hasApplyStalled || sinceStallMs < this.config.stepDownWaitTimeMs;
     if ((hasGivenWay || this.stateTrust !== 'trusted') && this.priorityCounts) return false;
+    if (this.advice.isCutOff === true && this.priorityCounts) return false;
     const isStalled =
       this.flushIndex === this.stalledFlushIndex && this.flushIndex < this.log.lastIndex;
     return !this.electionsPaused && !this.paused && !this.replacing && !isStalled;

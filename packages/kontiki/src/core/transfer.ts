@@ -134,14 +134,24 @@ function pauseYields({ transferBackoff, nowMs, config }: CoreState, target: Raft
   transferBackoff.begin(target, nowMs, BACKOFF_TIMEOUTS * config.rpcTimeoutMaxMs);
 }
 
-/** Transfers leadership to a higher-priority voter that is up to date (spec: consensus 2.8). */
+/**
+ * Transfers leadership to the advised successor, or else to a higher-priority voter, if that is up
+ * to date (spec: consensus 2.8).
+ */
 export function considerYield(s: CoreState): void {
   const { leader } = s;
   if (leader?.ready !== true || s.transfer !== undefined || isChanging(s)) return;
   if (leader.leaveAtMs !== Infinity) return;
   const conf = s.configurations.current;
+  const { avoided, successor: advised } = s.advice;
+  if (advised !== undefined && isCurrentVoter(conf, advised)) {
+    if (canTakeOver(s, leader, advised)) beginYield(s, advised, s.config.rpcTimeoutMinMs);
+    return;
+  }
   const own = priorityOf(conf, s.selfId);
-  const higher = allVoters(conf).filter((peer) => peer.priority > own);
+  const higher = allVoters(conf).filter(
+    ({ id, priority }) => priority > own && !avoided.includes(id),
+  );
   const highest = Math.max(...higher.map((peer) => peer.priority));
   const successor = higher.find(
     (peer) => peer.priority === highest && canTakeOver(s, leader, peer.id),

@@ -3,6 +3,7 @@ import type { CallId, RaftPeerId } from '../protocol/ids.js';
 import type { RaftPeerRole } from '../protocol/peer.js';
 import type { TermIndex } from '../protocol/term-index.js';
 import type { EngineCommand, StepDownReason } from './commands.js';
+import type { LeaderAdvice } from './leader-advice.js';
 import type {
   AppendHeader,
   AppendReplyReceived,
@@ -227,6 +228,15 @@ export interface RaftEngine {
    * least `baseIndex`, by default the commit index.
    */
   readIndex(readId: number, nowMs: number, baseIndex?: number): void;
+  /**
+   * The read index for a follower's request, if that request proves the leadership by itself
+   * (spec: consensus 7.4). Otherwise undefined, and the read needs `readIndex`.
+   */
+  provenReadIndex(
+    followerId: RaftPeerId,
+    followerTerm: number,
+    baseIndex?: number,
+  ): number | undefined;
   /** No higher commit index is sent to followers; it only rises (spec: H-28). */
   setVisibleIndex(index: number, nowMs: number): void;
   /** While true, each commit is sent to followers at once, because a request waits for that. */
@@ -271,6 +281,8 @@ export interface RaftEngine {
   setElectionsPaused(paused: boolean, nowMs: number): void;
   readonly electionsPaused: boolean;
   setStateTrust(trust: StateTrust): void;
+  /** The advice holds until the next. A leader acts on it at once. */
+  advise(advice: LeaderAdvice, nowMs: number): void;
   /**
    * Until `untilMs` or the end of the term, silence is no sign of failure: a follower keeps its
    * leader, and a leader keeps its role. Leases and read indices do not depend on this.

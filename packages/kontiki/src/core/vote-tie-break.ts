@@ -12,11 +12,12 @@ export function breakTie(s: CoreState, request: VoteRequest): TieDecision {
   // A voter that cannot campaign ignores its own priority. Otherwise a high-priority leader would
   // refuse its transfer target, and a paused voter would keep the group without a leader.
   if (!s.mayCampaign) return 'granted';
+  const isAvoided = s.advice.avoided.includes(s.selfId);
   const conf = s.configurations.current;
   const own = priorityOf(conf, s.selfId);
   const candidates = priorityOf(conf, request.candidateId);
   if (own < candidates) return 'granted';
-  if (own > candidates && s.priorityCounts) return 'lower-priority';
+  if (own > candidates && s.priorityCounts && !isAvoided) return 'lower-priority';
   return goesFirst(s, request) ? 'own-candidacy-first' : 'granted';
 }
 

@@ -9,13 +9,17 @@ export { Demand, type Load, SATURATED, threadsFor } from '../common/demand.js';
 export { type Loan, loanOf } from '../common/loans.js';
 export { eventOf, type RaftLogEvent, withEvent } from '../common/log-events.js';
 export { printable } from '../common/printable.js';
+export type { LeaderAdvice } from '../core/leader-advice.js';
 export { Histogram, type HistogramSnapshot } from '../metrics/histogram.js';
 export {
   createStateMachineEntry,
   decodeAppendEntriesRequest,
   encodeAppendEntriesRequest,
 } from '../proto/wire/index.js';
+export { isMisrouted, misroutedError } from '../protocol/misrouting.js';
+export { dial } from '../rpc/dial.js';
 export { MessagePool } from '../rpc/message-pool.js';
+export { ReplaceableChannel } from '../rpc/replaceable-channel.js';
 export {
   canHandOver,
   canShareSockets,

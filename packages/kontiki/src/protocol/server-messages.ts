@@ -56,6 +56,8 @@ export interface StartLeaderElectionReply extends ServerRpc {
 export interface ReadIndexRequest extends ServerRpc {
   /** The read, without its message. */
   readonly clientRequest: RaftClientRequest;
+  /** The sender's term when it sent the request. Ratis and release 0.4.0 do not send it. */
+  readonly followerTerm?: number;
 }
 
 export interface ReadIndexReply extends ServerRpc {

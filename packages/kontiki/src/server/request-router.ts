@@ -4,7 +4,7 @@ import type { VoteReply, VoteRequest } from '../core/messages.js';
 import type { AppendEntriesRequestMessage } from '../proto/wire/types.js';
 import type { RaftGroupId, RaftPeerId } from '../protocol/ids.js';
 import type { AdminRequest, RaftClientRequest } from '../protocol/requests.js';
-import type { InstallSnapshotRequest } from '../protocol/server-messages.js';
+import type { InstallSnapshotRequest, ReadIndexRequest } from '../protocol/server-messages.js';
 import type { TermIndex } from '../protocol/term-index.js';
 import type {
   AppendSink,
@@ -91,15 +91,10 @@ export class RequestRouter implements RaftServerHandler {
     );
   }
 
-  readIndex(
-    groupId: RaftGroupId,
-    from: RaftPeerId,
-    request: RaftClientRequest,
-    done: Outcome<number>,
-  ): void {
+  readIndex(request: ReadIndexRequest, done: Outcome<number>): void {
     this.#route(
-      groupId,
-      (division) => division.readIndex(from, request, done),
+      request.groupId,
+      (division) => division.readIndex(request, done),
       (error) => done(error, undefined),
     );
   }

@@ -177,6 +177,13 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     to: 'baseIndex',
   },
   {
+    title: "take any follower's request for a quorum",
+    consequence: 'stale reads from a deposed leader of five voters',
+    source: 'core/read-index.ts',
+    from: 'if (!hasMajority(s.configurations.current, isWitness)) return',
+    to: 'if (false) return',
+  },
+  {
     title: 'confirm reads with older replies',
     consequence: 'stale reads from a deposed leader',
     source: 'core/replies.ts',

@@ -20,7 +20,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     title: "ignore the client's own writes in a read",
     consequence: 'a client that does not see what it wrote',
     source: 'server/read/read-requests.ts',
-    from: 'if (isPlain) {',
+    from: 'if (isPlain(request)) {',
     to: 'if (true) {',
   },
   {

@@ -213,8 +213,8 @@ export const STORY_MUTANTS: readonly Mutant[] = [
     consequence: 'no write succeeds',
     story: 'hungLeader',
     source: 'core/own-progress.ts',
-    from: '} else yieldIfAppliesStall(s, leader);',
-    to: '}',
+    from: 'else yieldIfAppliesStall(s, leader);',
+    to: '',
   },
   {
     title: 'keep the leadership while the disk hangs',

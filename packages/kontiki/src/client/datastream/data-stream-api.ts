@@ -26,6 +26,7 @@ const STREAM_OPTIONS: OptionTypesOf<DataStreamOptions> = {
   sync: 'boolean',
   commit: 'boolean',
   packetBytes: 'number',
+  sendsAhead: 'boolean',
   signal: 'signal',
 };
 

@@ -25,6 +25,13 @@ export interface DataStreamOptions {
   readonly commit?: boolean;
   /** Written chunks are joined or split into packets of at most this size. Default: 1 MiB. */
   readonly packetBytes?: number;
+  /**
+   * Sends data before the header is acknowledged, which saves a round trip. Only Kontiki's servers
+   * accept that.
+   *
+   * @internal
+   */
+  readonly sendsAhead?: boolean;
   /** Destroys the stream with an AbortError. Once it is being committed, it may still be. */
   readonly signal?: AbortSignal;
 }

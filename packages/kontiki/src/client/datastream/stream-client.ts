@@ -46,8 +46,10 @@ export class StreamClient {
   readonly #options: StreamClientOptions;
   readonly #transport: OwnedStreamTransport;
   readonly #environment: ChannelEnvironment;
-  readonly #window: PacketWindow;
   readonly #channels: StreamChannels;
+  readonly #windowPackets: number;
+  /** Each primary has its own, so that a slow one holds up no stream to another. */
+  readonly #windows = new Map<RaftPeerId, PacketWindow>();
 
   /** Throws ConfigurationError. */
   constructor(options: StreamClientOptions) {
@@ -58,8 +60,7 @@ export class StreamClient {
     this.#transport = openTransport({ ...options, runtime, logger, listens: false });
     this.#environment = { transport: this.#transport, settings, runtime };
     this.#channels = new StreamChannels(this.#environment);
-    const size = properties.get('raft.client.data-stream.outstanding-requests.max');
-    this.#window = new PacketWindow(size);
+    this.#windowPackets = properties.get('raft.client.data-stream.outstanding-requests.max');
   }
 
   /** Sends the header. Throws InvalidArgumentError when the primary has no address. */
@@ -78,10 +79,11 @@ export class StreamClient {
     const outstanding: Outstanding = { onClientClosed: (error) => upload.fail(error) };
     const upload = new Upload({
       channel: this.#channels.channelTo(primary, this.#addressOf(primary)),
-      window: this.#window,
+      window: this.#windowOf(primary),
       ids: { clientId: core.clientId.bytes, streamId },
       header,
       syncOnClose: options.sync ?? true,
+      sendsAhead: options.sendsAhead,
       flushCount: properties.get('raft.client.data-stream.flush.request.count.min'),
       flushBytes: properties.get('raft.client.data-stream.flush.request.bytes.min'),
       commit: commits ? (signal) => requests.sendForward(header, { signal }) : undefined,
@@ -175,6 +177,12 @@ export class StreamClient {
         ? `${serverId} is not a member of ${core.groupId}`
         : `${serverId} has no data stream address: set dataStreamAddress in the client's group`,
     );
+  }
+
+  #windowOf(serverId: RaftPeerId): PacketWindow {
+    const window = this.#windows.get(serverId) ?? new PacketWindow(this.#windowPackets);
+    this.#windows.set(serverId, window);
+    return window;
   }
 }
 

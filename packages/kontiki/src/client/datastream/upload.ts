@@ -21,6 +21,8 @@ export interface UploadOptions {
   /** The serialized request that opens the stream. */
   readonly header: Uint8Array;
   readonly syncOnClose: boolean;
+  /** See `DataStreamOptions`. */
+  readonly sendsAhead?: boolean | undefined;
   /** Packets are held back until this many wait, or this many bytes. */
   readonly flushCount: number;
   readonly flushBytes: number;
@@ -62,6 +64,7 @@ export class Upload {
       onReply: (reply) => this.#onReply(reply),
       onFailure: (error) => this.fail(error),
     });
+    if (options.sendsAhead === true) this.#stream.sendAhead();
     const head = createHead(ids, true, 0, header.length);
     this.#queue.push({ head, data: [header], onWritten: ignore, reply: undefined });
     this.#pump();

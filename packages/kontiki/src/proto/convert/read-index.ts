@@ -11,13 +11,15 @@ import {
   writeExtension,
 } from '../wire/rpc-head.js';
 import { utf8Of } from '../wire/text.js';
-import { lengthFieldSize, Writer } from '../wire/writer.js';
+import { lengthFieldSize, numberFieldSize, Writer } from '../wire/writer.js';
 import { clientRequestFromWire, clientRequestToWire } from './client-request.js';
 import { parseMessage, serialize } from './message.js';
 import { toInteger, toUint64 } from './numbers.js';
 import { replyHead, serverRpcOf } from './server-rpc.js';
 
 const EMPTY = new Uint8Array(0);
+/** Kontiki's field 1001, with a tag of two bytes. */
+const FOLLOWER_TERM_TAG = 8008;
 
 /**
  * ReadIndexRequestProto: the client's request is sent without its message (spec: wire-grpc 7.7).
@@ -32,11 +34,17 @@ export function encodeReadIndexRequest(request: ReadIndexRequest): Uint8Array {
     ...clientRequestToWire(request.clientRequest),
     content: undefined,
   });
-  const writer = new Writer(lengthFieldSize(head) + lengthFieldSize(client.length));
+  const { followerTerm = 0 } = request;
+  const termBytes = followerTerm === 0 ? 0 : 1 + numberFieldSize(followerTerm);
+  const writer = new Writer(lengthFieldSize(head) + lengthFieldSize(client.length) + termBytes);
   writer.head(0x0a, head);
   writeCommonHead(writer, requestorId, replyId, groupId, request.callId);
   writeExtension(writer, request.identity);
   writer.lengthField(0x12, client);
+  if (followerTerm !== 0) {
+    writer.varint(FOLLOWER_TERM_TAG);
+    writer.varint(followerTerm);
+  }
   return writer.bytes;
 }
 
@@ -48,15 +56,18 @@ export function decodeReadIndexRequest(bytes: Uint8Array): ReadIndexRequest {
   const reader = new Reader(bytes);
   let head: Uint8Array | undefined;
   let client: Uint8Array | undefined;
+  let followerTerm = 0;
   while (reader.pos < reader.end) {
     const tag = reader.tag();
     if (tag === 0x0a) head = joinSerialized(head, reader.view());
     else if (tag === 0x12) client = joinSerialized(client, reader.view());
+    else if (tag === FOLLOWER_TERM_TAG) followerTerm = reader.safeInteger();
     else reader.skip(tag);
   }
   return {
     ...serverRpcOf(parseMessage(RaftRpcRequestProtoSchema, head ?? EMPTY)),
     clientRequest: clientRequestFromWire(decodeClientRequest(client ?? EMPTY)),
+    ...(followerTerm !== 0 && { followerTerm }),
   };
 }
 

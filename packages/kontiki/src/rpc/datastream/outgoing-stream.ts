@@ -58,6 +58,11 @@ export class OutgoingStream implements ReplyReceiver {
     channel.attach(this.#key, this);
   }
 
+  /** Packets no longer wait for the reply to the header. */
+  sendAhead(): void {
+    this.#writeHeld();
+  }
+
   /** Sends the header first, then data. `onWritten` is called as by `PacketConnection.send`. */
   send(head: PacketHead, data: readonly Uint8Array[], onWritten: () => void): void {
     if (this.#state !== 'open') {
@@ -138,6 +143,7 @@ export class OutgoingStream implements ReplyReceiver {
   }
 
   #write(packet: SentPacket): void {
+    this.#channel.expectReply();
     this.#channel.send(packet.head, packet.data, () => {
       packet.writtenMs = this.#channel.environment.runtime.clock.nowMs();
       this.#timeout.arm();
@@ -164,6 +170,7 @@ export class OutgoingStream implements ReplyReceiver {
 
   #fail(error: Error): void {
     this.abort();
+    this.#channel.suspect(error);
     this.#listener.onFailure(streamFailure(this.#channel.serverId, error));
   }
 

@@ -20,6 +20,7 @@ import type { Logger } from '../../common/logger.js';
 import type { Runtime } from '../../common/runtime.js';
 import { RaftIOException } from '../../protocol/exceptions.js';
 import type { BufferPool } from '../buffer-pool.js';
+import { dial } from '../dial.js';
 import { addressOf, isPortProbe, RefusalLog } from '../grpc/refusal-log.js';
 import { parseTarget } from '../grpc/target.js';
 import { ListenError } from '../listen-error.js';
@@ -166,16 +167,16 @@ export class SocketTransport implements OwnedStreamTransport {
 
   #open(address: string, onread: OnReadOpts): Socket {
     try {
-      const { host, port } = parseTarget(address);
-      if (this.#tls === undefined) return connectTcp({ host, port, onread });
+      const target = parseTarget(address);
+      if (this.#tls === undefined) return dial(target, (to) => connectTcp({ ...to, onread }));
       this.#clientTls ??= clientTlsContext(this.#tls);
       const { secureContext } = this.#clientTls;
       // SNI carries host names only; without one Node checks the certificate against `host`.
-      const servername = isIP(host) === 0 ? host : '';
+      const servername = isIP(target.host) === 0 ? target.host : '';
       const options: ConnectionOptions & { onread: OnReadOpts } = {
-        ...{ host, port, servername, secureContext, onread },
+        ...{ servername, secureContext, onread },
       };
-      return connectTls(options);
+      return dial(target, (to) => connectTls({ ...to, ...options }));
     } catch (error) {
       return new Socket().destroy(toError(error));
     }

@@ -38,6 +38,12 @@ export class StreamChannel {
   readonly #receivers = new Map<string, ReplyReceiver>();
   readonly #stall: Watchdog;
   #connection: PacketConnection | undefined;
+  /** A server has accepted a packet on the present connection. */
+  #isProven = false;
+  /** The connections that `suspect` has ended. Their late events concern no stream. */
+  readonly #left = new WeakSet<PacketConnection>();
+  /** When the first packet since the last reply was sent. */
+  #awaitedSinceMs = NEVER;
   #unwritten = 0;
   #progressMs = 0;
   #failures = 0;
@@ -76,12 +82,22 @@ export class StreamChannel {
   /** Throws AlreadyClosedException. */
   attach(key: string, receiver: ReplyReceiver): void {
     if (this.#closed !== undefined) throw new AlreadyClosedException('data streams are closed');
+    const { settings, runtime } = this.environment;
+    // Streams that were aborted early have had no timeout that would have shown this.
+    const isSilent = runtime.clock.nowMs() - this.#awaitedSinceMs > settings.requestTimeoutMs;
+    if (isSilent && this.#receivers.size === 0) this.#leave();
     this.#receivers.set(key, receiver);
     if (this.#connection === undefined) this.#connect();
   }
 
   detach(key: string, receiver: ReplyReceiver): void {
     if (this.#receivers.get(key) === receiver) this.#receivers.delete(key);
+  }
+
+  /** The next packet is one that the server replies to. */
+  expectReply(): void {
+    if (this.#awaitedSinceMs === NEVER)
+      this.#awaitedSinceMs = this.environment.runtime.clock.nowMs();
   }
 
   /** As `PacketConnection.send`. Without a connection the packet is dropped. */
@@ -93,11 +109,32 @@ export class StreamChannel {
     }
     if (this.#unwritten++ === 0) this.#progressMs = clock.nowMs();
     this.#stall.arm();
-    this.#connection.send(head, data, () => {
-      this.#unwritten--;
+    const connection = this.#connection;
+    connection.send(head, data, () => {
+      if (!this.#left.has(connection)) this.#unwritten--;
       this.#progressMs = clock.nowMs();
       onWritten();
     });
+  }
+
+  /**
+   * Ends the connection after a stream has failed, unless it is known to work: a firewall may have
+   * forgotten it, or it may lead to the wrong server. Other streams may be what it is busy with.
+   */
+  suspect(cause: Error): void {
+    const isWrong = !this.#isProven || cause instanceof TimeoutIOException;
+    if (isWrong && this.#receivers.size === 0) this.#leave();
+  }
+
+  #leave(): void {
+    const connection = this.#connection;
+    if (connection === undefined) return;
+    this.#left.add(connection);
+    this.#connection = undefined;
+    this.#unwritten = 0;
+    this.#stall.cancel();
+    // If it works after all, the server gets the aborts that are queued.
+    connection.close();
   }
 
   /** Sends what is queued and closes; attached streams fail. Resolves when the socket is gone. */
@@ -115,22 +152,30 @@ export class StreamChannel {
     const { transport, settings } = this.environment;
     this.#reconnect?.cancel();
     const { packetBytesMax } = settings;
-    this.#connection = transport.connect(
+    const connection: PacketConnection = transport.connect(
       { address: this.#address, packetBytesMax },
       {
-        onPacket: (packet) => this.#onPacket(packet),
-        onClose: (error) => this.#onClose(error),
+        onPacket: (packet) =>
+          this.#left.has(connection) ? packet.release() : this.#onPacket(packet),
+        onClose: (error) => {
+          if (!this.#left.has(connection)) this.#onClose(error);
+        },
         onMoveRequested: () => {
           this.#mustMove = true;
         },
       },
     );
+    this.#connection = connection;
+    this.#isProven = false;
+    this.#awaitedSinceMs = NEVER;
   }
 
   #onPacket(packet: Packet): void {
     // Only a reply proves a connection: a TLS 1.3 server refuses a client after the handshake.
     this.#failures = 0;
     this.#mustMove ||= packet.head.asksToMove;
+    this.#awaitedSinceMs = NEVER;
+    this.#isProven ||= packet.head.success;
     this.#progressMs = this.environment.runtime.clock.nowMs();
     const receiver = this.#receivers.get(streamKey(packet.head));
     if (receiver === undefined) packet.release();

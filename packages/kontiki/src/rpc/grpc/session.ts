@@ -2,6 +2,7 @@ import { connect as connectTcp, isIP, type Socket, type TcpNetConnectOpts } from
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { messageOf, toError } from '../../common/errors.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
+import { dial } from '../dial.js';
 import type { ClientTlsContext } from '../tls/contexts.js';
 import { TlsPeer } from '../tls/peer.js';
 import type { TransportLimits } from '../transport.js';
@@ -85,7 +86,9 @@ export class ClientSession {
         this.destroy(`${this.#step}: no answer within ${limits.connectTimeoutMs} ms`);
       });
     });
-    this.#socket = tls === undefined ? this.#openPlain(target) : this.#openTls(target, tls);
+    this.#socket = dial(target, (address) =>
+      tls === undefined ? this.#openPlain(address) : this.#openTls(address, tls),
+    );
     this.#socket.on('error', (error) => this.#fail(error));
     this.#socket.on('close', () => this.#onSocketClosed());
     this.#socket.setNoDelay(true);
@@ -163,12 +166,12 @@ export class ClientSession {
     this.#closeWith(reason === undefined ? undefined : this.#errorOf(reason));
   }
 
-  #addressOf({ host, port }: Target): TcpNetConnectOpts {
+  #addressOf(target: Target): TcpNetConnectOpts {
     // The timeout for each address of a host: Node's default of 250 ms is too short for some
     // networks.
     const timeoutMs = Math.floor(this.#options.limits.connectTimeoutMs / 2);
     const attemptMs = Math.min(Math.max(10, timeoutMs), ATTEMPT_MAX_MS);
-    return { host, port, autoSelectFamilyAttemptTimeout: attemptMs };
+    return { ...target, autoSelectFamilyAttemptTimeout: attemptMs };
   }
 
   #openPlain(target: Target): Socket {

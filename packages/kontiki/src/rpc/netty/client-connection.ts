@@ -3,6 +3,7 @@ import { equalBytes } from '../../common/bytes.js';
 import { messageOf, toError } from '../../common/errors.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
 import { MalformedMessageError } from '../../proto/wire/errors.js';
+import { dial } from '../dial.js';
 import { ConnectionError } from '../grpc/errors.js';
 import type { Target } from '../grpc/target.js';
 import { local, tooLarge } from '../memory/stream.js';
@@ -112,7 +113,7 @@ export class ClientConnection {
     const { address, limits, runtime } = options;
     this.#options = options;
     const keepAlive = { keepAlive: true, keepAliveInitialDelay: TCP_KEEPALIVE_MS };
-    this.#socket = connect({ ...address, ...keepAlive, noDelay: true });
+    this.#socket = dial(address, (to) => connect({ ...to, ...keepAlive, noDelay: true }));
     this.#reader = new FrameReader(limits.maxInboundMessageBytes + ENVELOPE_MAX_BYTES);
     this.#writer = new FrameWriter(this.#socket, runtime.timers, limits.sendBufferBytes);
     this.#connectTimer = runtime.timers.schedule(limits.connectTimeoutMs, () =>

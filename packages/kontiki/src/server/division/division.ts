@@ -1,3 +1,4 @@
+import type { LeaderAdvice } from '../../core/leader-advice.js';
 import type { VoteReply, VoteRequest } from '../../core/messages.js';
 import type { AppendEntriesRequestMessage, LogEntry } from '../../proto/wire/types.js';
 import { allPeers, type RaftConfiguration } from '../../protocol/configuration.js';
@@ -14,7 +15,7 @@ import type {
   RaftClientRequest,
   RoleInfo,
 } from '../../protocol/requests.js';
-import type { InstallSnapshotRequest } from '../../protocol/server-messages.js';
+import type { InstallSnapshotRequest, ReadIndexRequest } from '../../protocol/server-messages.js';
 import type { TermIndex } from '../../protocol/term-index.js';
 import {
   type AppendSink,
@@ -335,15 +336,15 @@ export class Division {
   }
 
   /** @internal */
-  readIndex(from: RaftPeerId, request: RaftClientRequest, done: Outcome<number>): void {
+  readIndex(request: ReadIndexRequest, done: Outcome<number>): void {
     const core = this.#life.core;
     if (core === undefined || !core.parts.isRunning()) {
       done(this.#notReady(), undefined);
       return;
     }
     core.parts.submit(() => {
-      core.components.reports?.readsAt(from);
-      core.components.reads.serveReadIndex(from, request, done);
+      core.components.reports?.readsAt(request.requestorId);
+      core.components.reads.serveReadIndex(request, done);
     });
   }
 
@@ -370,6 +371,16 @@ export class Division {
   async handOver(): Promise<boolean> {
     const core = this.#life.core;
     return core === undefined || !core.parts.isRunning() || core.components.membership.handOver();
+  }
+
+  /**
+   * Tells this member which voters should lead. A member that does not run ignores it.
+   *
+   * @internal
+   */
+  advise(advice: LeaderAdvice): void {
+    const core = this.#life.core;
+    if (core?.parts.isRunning() === true) core.components.membership.advise(advice);
   }
 
   /**

@@ -11,6 +11,7 @@ import {
 import type { RaftPeerId } from '../../protocol/ids.js';
 import { RaftPeerRole } from '../../protocol/peer.js';
 import { isDummy, type RaftClientReply, type RaftClientRequest } from '../../protocol/requests.js';
+import type { ReadIndexRequest } from '../../protocol/server-messages.js';
 import type { Outcome, ReplySink } from '../../rpc/ratis/server/handler.js';
 import { outcomesOf } from '../../statemachine/outcomes.js';
 import type { StateMachine } from '../../statemachine/types.js';
@@ -22,7 +23,7 @@ import type { ServerConfig } from '../shared/server-config.js';
 import { isServerFault, resultBytesOf } from '../shared/state-machine-results.js';
 import { AppliedWaiters } from './applied-waiters.js';
 import type { ReadBase } from './read-base.js';
-import type { ReadIndicesDependencies } from './read-indices.js';
+import type { ReadIndexCallback, ReadIndicesDependencies } from './read-indices.js';
 import { ReadIndices } from './read-indices.js';
 import type { RemoteReadIndicesDependencies } from './remote-read-indices.js';
 import { RemoteReadIndices } from './remote-read-indices.js';
@@ -30,6 +31,9 @@ import { SlowReads } from './slow-reads.js';
 import { WriteIndices } from './write-indices.js';
 
 const FETCHING = 'a snapshot is being installed';
+
+const isPlain = ({ type }: RaftClientRequest): boolean =>
+  type.kind !== 'read' || !type.readAfterWriteConsistent;
 
 /** What reads use of the division's other components. */
 export interface ReadHooks {
@@ -69,6 +73,7 @@ export type ReadRequestsDependencies = ReadIndicesDependencies &
       | 'lastIndex'
       | 'leaderCheck'
       | 'leaderId'
+      | 'provenReadIndex'
       | 'pushCommit'
       | 'role'
     >;
@@ -147,16 +152,23 @@ export class ReadRequests {
    * Serves a follower's read index request, and then sends it the commit index promptly (spec:
    * consensus 7.4).
    */
-  serveReadIndex(from: RaftPeerId, request: RaftClientRequest, done: Outcome<number>): void {
+  serveReadIndex(call: ReadIndexRequest, done: Outcome<number>): void {
+    const { requestorId: from, clientRequest: request, followerTerm } = call;
     const { engine, memberId } = this.#deps;
     if (engine.role !== RaftPeerRole.LEADER) {
       done(new ReadIndexException(`${memberId} is not the leader`), undefined);
       return;
     }
-    this.#leaderIndex(request, (index, error) => {
+    const reply: ReadIndexCallback = (index, error) => {
       done(error, index);
       if (index !== undefined) this.#pushCommit(from);
-    });
+    };
+    const proven =
+      followerTerm !== undefined && isPlain(request)
+        ? engine.provenReadIndex(from, followerTerm, this.#hooks.base.index)
+        : undefined;
+    if (proven === undefined) this.#leaderIndex(request, reply);
+    else reply(proven, undefined);
   }
 
   #pushCommit(peerId: RaftPeerId): void {
@@ -186,9 +198,7 @@ export class ReadRequests {
     request: RaftClientRequest,
     done: (index: number | undefined, error: RaftException | undefined) => void,
   ): void {
-    const { type } = request;
-    const isPlain = type.kind !== 'read' || !type.readAfterWriteConsistent;
-    if (isPlain) {
+    if (isPlain(request)) {
       this.indices.ask(done);
       return;
     }

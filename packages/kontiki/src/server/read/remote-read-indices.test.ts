@@ -29,7 +29,7 @@ class Fixture {
         leaderId: this.leaderId,
       },
       stubsOf: () => ({
-        readIndex: ({ to }: { to: string }, _request: unknown, done: Done) => {
+        readIndex: ({ to }: { to: string }, _request: unknown, _term: number, done: Done) => {
           const call = { to, done, cancelled: false };
           this.calls.push(call);
           return {

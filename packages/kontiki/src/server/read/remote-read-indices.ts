@@ -40,7 +40,7 @@ export interface RemoteReadIndicesDependencies {
   readonly groupId: RaftGroupId;
   readonly memberId: string;
   readonly runtime: Runtime;
-  readonly engine: Pick<RaftEngine, 'configuration' | 'leaderId'>;
+  readonly engine: Pick<RaftEngine, 'configuration' | 'currentTerm' | 'leaderId'>;
   readonly identity: ReplyCheck;
   stubsOf(peer: RaftPeer): PeerStubs | undefined;
   submit(input: () => void): boolean;
@@ -136,7 +136,7 @@ export class RemoteReadIndices {
     const call: Call = { leaderId, reads, pending: undefined };
     readBatch.call = call;
     const route = { from: selfId, to: leaderId, groupId, identity: this.#deps.identity };
-    call.pending = stubs.readIndex(route, first.request, (index, error) => {
+    call.pending = stubs.readIndex(route, first.request, engine.currentTerm, (index, error) => {
       if (readBatch.call !== call) return;
       readBatch.call = undefined;
       this.#onReply(call, index, error);

@@ -82,6 +82,7 @@ class Fixture {
       openAppendStream: (_groupId: RaftGroupId, listener: AppendStreamListener) => open(listener),
       releaseAppends: () => undefined,
       served: () => undefined,
+      sentHeartbeat: () => undefined,
       reconnectIfMisrouted: () => undefined,
       joinHeartbeats: (_groupId: RaftGroupId, listener: AppendStreamListener) => open(listener),
     };

@@ -291,7 +291,9 @@ export class Appender {
     }
     if (!hasCapacity && stream === this.#entriesStream) this.#full = true;
     if (!hasCapacity && count === 0) this.#heartbeatsFull = true;
-    if (count === 0) this.#arrangeStandIn(stream);
+    if (count > 0) return 'sent';
+    this.#arrangeStandIn(stream);
+    this.#stubs.sentHeartbeat(nowMs);
     return 'sent';
   }
 

@@ -1,5 +1,6 @@
 import type { Logger } from '../../common/logger.js';
 import type { ConfigurationFailure, EngineCommand, TransferFailure } from '../../core/commands.js';
+import type { LeaderAdvice } from '../../core/leader-advice.js';
 import type { SetConfigurationRequest } from '../../core/messages.js';
 import type { RaftEngine } from '../../core/types.js';
 import { allPeers } from '../../protocol/configuration.js';
@@ -46,6 +47,7 @@ export interface MembershipDependencies {
   readonly meter: Pick<DivisionMeter, 'election'>;
   readonly engine: Pick<
     RaftEngine,
+    | 'advise'
     | 'configuration'
     | 'handOver'
     | 'leaderId'
@@ -133,6 +135,11 @@ export class Membership {
       engine.setElectionsPaused(paused, nowMs());
       this.#take(requestId, (waiting) => this.#succeed(waiting));
     });
+  }
+
+  advise(advice: LeaderAdvice): void {
+    const { submit, engine, nowMs } = this.#deps;
+    submit(() => engine.advise(advice, nowMs()));
   }
 
   /** Handles a leader's TimeoutNow request to start an election. */

@@ -108,12 +108,16 @@ export class Connections {
     this.#replace(entry, isUnresponsive ? other : old.peer);
   }
 
-  /** Another server replies at the address of `id`, so switch to its latest address. */
-  moved(id: RaftPeerId): void {
+  /**
+   * Another server may reply at the address of `id`, so switch to its latest address. If that is
+   * certain, the same address gets a new connection, because its host name may be right by now.
+   */
+  moved(id: RaftPeerId, isCertain = false): void {
     const entry = this.#entries.get(id);
     if (entry === undefined || this.#closed) return;
     const { latest, connection } = entry;
-    if (clientAddressOf(latest) !== clientAddressOf(connection.peer)) this.#replace(entry, latest);
+    const hasMoved = clientAddressOf(latest) !== clientAddressOf(connection.peer);
+    if (hasMoved || isCertain) this.#replace(entry, latest);
   }
 
   #replace(entry: Entry, peer: RaftPeer): void {

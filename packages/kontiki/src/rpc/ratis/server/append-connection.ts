@@ -1,10 +1,10 @@
 import type { Counter } from '../../../metrics/counter.js';
+import type { ReplaceableChannel } from '../../replaceable-channel.js';
 import {
   type AppendSender,
   AppendStream,
   type AppendStreamListener,
 } from './append-entries-sender.js';
-import type { ReplaceableChannel } from './replaceable-channel.js';
 
 /** The traffic counters of an append connection. */
 export interface AppendTraffic {

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Counter } from '../../../metrics/counter.js';
 import { RaftGroupId } from '../../../protocol/ids.js';
+import { ReplaceableChannel } from '../../replaceable-channel.js';
 import type { ChannelLoad, RpcChannel } from '../../transport.js';
 import type { AppendConnection } from './append-connection.js';
 import { AppendConnections } from './append-connections.js';
 import type { AppendSender } from './append-entries-sender.js';
-import { ReplaceableChannel } from './replaceable-channel.js';
 
 /** A leader whose groups send the given numbers of requests between two reviews. */
 function leaderOf(weights: readonly number[], count: number | 'followsLoad' = 'followsLoad') {

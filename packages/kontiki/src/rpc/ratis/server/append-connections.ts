@@ -1,10 +1,10 @@
 import { balance } from '../../../common/balance.js';
 import { IdTable } from '../../../common/id-table.js';
 import type { RaftGroupId } from '../../../protocol/ids.js';
+import type { ReplaceableChannel } from '../../replaceable-channel.js';
 import { AppendConnection, type AppendTraffic } from './append-connection.js';
 import type { AppendSender, AppendStreamListener } from './append-entries-sender.js';
 import { connectionCountFor } from './connection-count.js';
-import type { ReplaceableChannel } from './replaceable-channel.js';
 
 /**
  * How a group's connection is chosen: `hash` picks it by the group's id, `balanced` the one with

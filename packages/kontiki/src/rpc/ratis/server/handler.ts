@@ -12,6 +12,7 @@ import type {
 import type {
   InstallSnapshotReply,
   InstallSnapshotRequest,
+  ReadIndexRequest,
 } from '../../../protocol/server-messages.js';
 import type { TermIndex } from '../../../protocol/term-index.js';
 import type { RequestCheck } from './identity-check.js';
@@ -82,12 +83,7 @@ export interface RaftServerHandler {
    * The read index for a request that another server received and forwards without its message
    * (spec: consensus 7.4).
    */
-  readIndex(
-    groupId: RaftGroupId,
-    from: RaftPeerId,
-    request: RaftClientRequest,
-    done: Outcome<number>,
-  ): void;
+  readIndex(request: ReadIndexRequest, done: Outcome<number>): void;
   /** A snapshot chunk, or a notification to install a snapshot (spec: wire-grpc 7.5). */
   installSnapshot(request: InstallSnapshotRequest, done: Outcome<InstallSnapshotAnswer>): void;
   /** The result is true if this server starts an election (spec: consensus 2.9). */

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
 import { Counter } from '../../../metrics/counter.js';
 import { decodeAppendEntriesRequest, encodeAppendEntriesReply } from '../../../proto/wire/index.js';
@@ -190,6 +191,46 @@ test('after a reset of the back-off every connection tries at once', async () =>
     assert.deepEqual(states(), ['backoff', 'backoff', 'backoff']);
     stubs.resetBackoff();
     assert.deepEqual(states(), ['idle', 'idle', 'idle']);
+  } finally {
+    await stop();
+  }
+});
+
+test('connections that a firewall has forgotten are replaced when heartbeats fail', async () => {
+  const { stubs, relay, stop } = await start();
+  try {
+    const groupId = GROUPS[0]!;
+    assert.equal(await openGroup(stubs, groupId).ask(1), 1);
+    const events = new EventEmitter();
+    const heartbeats = stubs.joinHeartbeats(groupId, {
+      onReply: () => events.emit('reply'),
+      onDrain: () => undefined,
+      onEnd: () => events.emit('end'),
+    });
+    heartbeats.send({ ...HEADER, raftGroupId: groupId.bytes, callId: 2 }, []);
+    await once(events, 'reply');
+    relay.lose();
+    for (let nowMs = 0; nowMs <= 1250; nowMs += 250) stubs.sentHeartbeat(nowMs);
+    await once(events, 'end');
+    assert.equal(await openGroup(stubs, groupId).ask(3), 3);
+    assert.equal(relay.sockets.length, 3);
+  } finally {
+    await stop();
+  }
+});
+
+test('a call that has timed out is not repeated on its connection', async () => {
+  const { stubs, relay, stop } = await start();
+  const route = { from: 'n0', to: 'n1', groupId: GROUPS[0]!, identity: undefined };
+  const call = () =>
+    new Promise<string>((resolve) => {
+      stubs.startLeaderElection(route, { term: 1, index: 1 }, (_, error) => resolve(`${error}`));
+    });
+  try {
+    assert.match(await call(), /method not found/);
+    relay.lose();
+    assert.match(await call(), /deadline/i);
+    assert.match(await call(), /method not found/);
   } finally {
     await stop();
   }

@@ -14,7 +14,14 @@ import { isMisrouted, isOtherGroup, misroutedError } from '../../../protocol/mis
 import type { RaftClientRequest } from '../../../protocol/requests.js';
 import type { ServerRpc } from '../../../protocol/server-messages.js';
 import type { TermIndex } from '../../../protocol/term-index.js';
-import type { ChannelOptions, PendingCall, RpcChannel, RpcTransport } from '../../transport.js';
+import { ReplaceableChannel } from '../../replaceable-channel.js';
+import { Silence } from '../../silence.js';
+import {
+  type ChannelOptions,
+  type PendingCall,
+  type RpcTransport,
+  StatusCode,
+} from '../../transport.js';
 import { AppendConnections, type AppendConnectionsOptions } from './append-connections.js';
 import {
   type AppendSender,
@@ -25,7 +32,6 @@ import { HeartbeatStream } from './heartbeat-stream.js';
 import type { ReplyCheck } from './identity-check.js';
 import { InstallStream, type InstallStreamListener } from './install-snapshot-sender.js';
 import { Paths } from './method-paths.js';
-import { ReplaceableChannel } from './replaceable-channel.js';
 import { errorOfStatus } from './status.js';
 
 /** The sender, addressee and group of a call. */
@@ -55,8 +61,10 @@ const RECONNECT_INTERVAL_MS = 1_000;
 export class PeerStubs {
   readonly address: string;
   readonly #main: ReplaceableChannel;
-  readonly #calls: RpcChannel;
-  readonly #heartbeats: RpcChannel;
+  readonly #calls: ReplaceableChannel;
+  readonly #callSilence: Silence;
+  readonly #heartbeats: ReplaceableChannel;
+  readonly #heartbeatSilence: Silence;
   readonly #heartbeatStream: HeartbeatStream;
   readonly #appends: AppendConnections;
   readonly #requestTimeoutMs: number;
@@ -86,8 +94,11 @@ export class PeerStubs {
     this.#main = openForEntries();
     this.#calls = open(options);
     this.#heartbeats = settings.heartbeatChannel ? open(options) : this.#main;
+    this.#callSilence = new Silence(settings.requestTimeoutMs);
+    this.#heartbeatSilence = new Silence(settings.requestTimeoutMs);
     this.#heartbeatStream = new HeartbeatStream((listener) => {
       this.resetBackoff();
+      this.#heartbeatSilence.end();
       return new AppendStream(this.#heartbeats, listener);
     });
     this.#appends = new AppendConnections(this.#main, openForEntries, settings.appendConnections);
@@ -154,9 +165,14 @@ export class PeerStubs {
   readIndex(
     route: CallRoute,
     request: RaftClientRequest,
+    followerTerm: number,
     done: (readIndex: number | undefined, error: Error | undefined) => void,
   ): PendingCall {
-    const bytes = encodeReadIndexRequest({ ...this.#head(route), clientRequest: request });
+    const bytes = encodeReadIndexRequest({
+      ...this.#head(route),
+      clientRequest: request,
+      followerTerm,
+    });
     return this.#call(Paths.readIndex, route, bytes, decodeReadIndexReply, (reply, error) => {
       if (reply?.success === true) done(reply.readIndex, undefined);
       else done(undefined, error ?? new ReadIndexException('the leader gave no read index'));
@@ -200,14 +216,31 @@ export class PeerStubs {
     for (const channel of this.#channels) channel.replace();
   }
 
+  /**
+   * Replaces the connections to a peer that replies to no heartbeat. The end of the heartbeat
+   * stream then moves the entries of all groups to new connections too. Heartbeats that share their
+   * connection with entries prove nothing, since they may wait behind those on a slow link.
+   */
+  sentHeartbeat(nowMs: number): void {
+    if (!this.hasHeartbeatChannel || !this.#heartbeatSilence.hasLasted(nowMs)) return;
+    this.#retireAll();
+    this.#heartbeats.replace();
+  }
+
   /** A reply to an append of this group counted. */
   served(groupId: RaftGroupId, nowMs: number): void {
     this.#servedGroup = groupId;
+    this.#heartbeatSilence.end();
     this.#appends.review(nowMs);
   }
 
   close(graceMs: number): void {
     for (const channel of this.#channels) channel.close(graceMs);
+  }
+
+  /** What has silenced one connection has probably hit the idle ones too. */
+  #retireAll(): void {
+    for (const channel of this.#channels) channel.retire();
   }
 
   #head(route: CallRoute) {
@@ -229,7 +262,13 @@ export class PeerStubs {
   ): PendingCall {
     this.resetBackoff();
     const options = { timeoutMs: this.#requestTimeoutMs };
+    // A candidate cancels its calls with each round, before they can time out.
+    if (this.#callSilence.hasLasted(this.#nowMs())) this.#retireAll();
+    const { generation } = this.#calls;
     return this.#calls.call(path, request, options, (status, reply) => {
+      if (status.code !== StatusCode.CANCELLED) this.#callSilence.end();
+      const isLate = status.code === StatusCode.DEADLINE_EXCEEDED;
+      if (isLate && generation === this.#calls.generation) this.#retireAll();
       let decoded: T;
       try {
         if (reply === undefined) throw errorOfStatus(status);

@@ -69,7 +69,6 @@ export class RaftServerProtocolService {
 
   #readIndex(call: ServerCall): void {
     const request = decodeReadIndexRequest(call.request);
-    const { groupId, requestorId, clientRequest } = request;
     const replyOf = (head: ServerRpc, index?: number) =>
       encodeReadIndexReply({
         ...head,
@@ -77,7 +76,7 @@ export class RaftServerProtocolService {
         readIndex: index ?? INVALID_INDEX,
       });
     this.#admit(call, request, replyOf, (head) =>
-      this.#handler.readIndex(groupId, requestorId, clientRequest, (error, index) => {
+      this.#handler.readIndex(request, (error, index) => {
         if (error instanceof ServerNotReadyException || error instanceof GroupMismatchException) {
           call.fail(statusOfError(error));
         } else call.reply(replyOf(head(), index));

@@ -38,7 +38,8 @@ interface Follower {
 /**
  * Checks each read index that the engine issues, for one incarnation of a server. The index must
  * cover everything committed when the read arrived, and a quorum must have replied to requests sent
- * after the read arrived, or within the lease before it.
+ * after the read arrived, or within the lease before it. A follower's request in the leader's term
+ * counts as that follower's reply.
  */
 export class ReadBeliefs {
   readonly #id: string;
@@ -107,6 +108,17 @@ export class ReadBeliefs {
       const minIndex = this.#minIndex();
       this.#reads.set(readId, { order: this.#order++, atMs, minIndex });
       readIndex(readId, atMs, baseIndex);
+    };
+    const provenReadIndex = engine.provenReadIndex.bind(engine);
+    engine.provenReadIndex = (followerId, term, baseIndex) => {
+      const index = provenReadIndex(followerId, term, baseIndex);
+      const isWitness = (id: string): boolean =>
+        id === this.#id || (id === followerId && term === engine.currentTerm);
+      const isQuorum = (ids: readonly string[]) => 2 * ids.filter(isWitness).length > ids.length;
+      if (index !== undefined && !voterSets(engine.configuration).every(isQuorum)) {
+        this.#fail(`skips the heartbeats for ${followerId} of term ${term}, which shows no quorum`);
+      }
+      return index;
     };
     const takeCommands = engine.takeCommands.bind(engine);
     engine.takeCommands = () => {
