@@ -25,6 +25,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer."
           next: Start it, and stop no other node until `kontiki-objectstore safe-to-stop` agrees.
+      - alert: ObjectStoreNodeCutOff
+        expr: objectstore_network_cut_off{job="objectstore"} > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} runs, but has no working links to the other nodes."
+          next: Repair its network. `kontiki-objectstore status` says what is wrong with it.
+      - alert: ObjectStoreLinkFaulty
+        expr: objectstore_network_faulty_link{job="objectstore"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The link from {{ $labels.instance }} to {{ $labels.peer }} has the fault {{ $labels.fault }}."
+          next: Check the firewall, the MTU or the speed of the node that several alerts share.
       - alert: ObjectStoreDiskFailed
         expr: objectstore_datanode_failed_disks{job="objectstore"} > 0
         for: 1m

@@ -41,6 +41,8 @@ const SERIES = [
   ['kontiki_group_is_leader{store_role="om"}', '1x60', 'HasNoLeader', '0x60'],
   ['kontiki_group_is_leader{store_role="scm"}', '1x60', 'HasNoLeader', '0x60'],
   ['up{}', '1x60', 'NodeDown', '0x60'],
+  ['objectstore_network_cut_off{}', '0x60', 'NodeCutOff', '1x60'],
+  ['objectstore_network_faulty_link{}', '0x60', 'LinkFaulty', '1x60'],
   ['objectstore_datanode_failed_disks{}', '0x60', 'DiskFailed', '1x60'],
   ['objectstore_datanode_used_bytes{}', '80x60', 'NearlyFull', '200x60'],
   ['objectstore_datanode_free_bytes{}', '20x60', 'NearlyFull', '8x60'],

@@ -20,6 +20,7 @@ const GUIDES = {
   upgrades: '[Upgrades](upgrades.md)',
   monitoring: '[Monitoring](monitoring.md)',
   cluster: '[The ports of a cluster](operations.md#ports)',
+  network: '[The network](network.md)',
   maintenance: '[Maintenance](upgrades.md#maintenance)',
   zones: '[Zones](growing.md#zones)',
   'clean-up': '[Clean up](failures.md#clean-up)',

@@ -15,6 +15,7 @@ const TITLES = {
   om: 'OM',
   scm: 'SCM',
   datanode: 'Datanode',
+  network: 'Network',
   task: 'Background work',
   ozone: 'Ozone',
   audit: 'The audit log',

@@ -76,6 +76,8 @@ export interface DatanodeContext
   /** See `Heartbeat.raisesReplicas`. */
   readonly raisesReplicas?: boolean | undefined;
   readonly zone?: string | undefined;
+  /** See `HeartbeatsDependencies`. */
+  readonly isCutOff?: (() => boolean) | undefined;
   /** No heartbeat is sent, and so no command is executed, before `register` is called. */
   readonly registersLater?: boolean | undefined;
   readonly scm: ScmClient;
@@ -168,7 +170,8 @@ export class Datanode implements DatanodeRole {
     const decoded = new DecodedReads(new Locations(context), { connect, suspects, signal });
     const coding = { decoded, writes: shardWrites };
     const requests = new ReadRequests(environment, containers, coding, pipelines);
-    const service = { requests, metrics, largeReads: limitLargeReads(containers, MAX_LARGE_READS) };
+    const largeReads = limitLargeReads(containers, MAX_LARGE_READS);
+    const service = { nodeId: node.id, requests, metrics, largeReads };
     this.#readServer = createReadServer(context, this.#threads, service);
     this.reads = new LocalReads(service, { ...node, runtime, signal, timeoutMs: PEER_TIMEOUT_MS });
     this.writes = new LocalWrites(shared, this.raft);

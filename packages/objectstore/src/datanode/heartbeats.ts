@@ -19,6 +19,11 @@ export interface HeartbeatsDependencies {
   readonly scm: ScmClient;
   readonly raisesReplicas?: boolean | undefined;
   readonly zone?: string | undefined;
+  /**
+   * While other nodes cannot reach this one, it sends no heartbeats. So the SCM treats it as the
+   * silent node that it is for them, and sends no writer or reader to it.
+   */
+  readonly isCutOff?: (() => boolean) | undefined;
   readonly containers: ContainerSet;
   readonly pipelines: Pick<Pipelines, 'reports'>;
   readonly commands: Pick<Commands, 'execute' | 'repairs' | 'failedRepairs'>;
@@ -91,6 +96,10 @@ export class Heartbeats {
     const { runtime, logger, signal } = environment;
     this.#timer = undefined;
     this.#hasNews = false;
+    if (this.#deps.isCutOff?.() === true) {
+      this.isRegistered = false;
+      return this.#schedule(MAX_RETRY_PAUSE_MS);
+    }
     const controller = new AbortController();
     this.#inFlight = controller;
     const timeout = runtime.timers.schedule(REPLY_TIMEOUT_MS, () =>

@@ -24,6 +24,7 @@ import { observeCluster } from './health/cluster-metrics.js';
 import { membersOf } from './health/inspection.js';
 import { configurationOf, leads } from './health/leadership.js';
 import { observeTasks } from './health/task-health.js';
+import { NodeLinks } from './links/node-links.js';
 import { checkDrivesAnswer } from './metadata/limits.js';
 import { Protection } from './metadata/protection.js';
 import { NodeService } from './node-service.js';
@@ -90,6 +91,7 @@ export class NodeCore {
   readonly #scheduler: Scheduler;
   readonly #claims: AddressClaims;
   readonly #audit: AuditLog | undefined;
+  readonly #links: NodeLinks;
   #record: NodeRecord;
   #work: BackgroundWork | undefined;
   #client: ClusterClient | undefined;
@@ -112,6 +114,8 @@ export class NodeCore {
       onServed: audit?.recordCall,
       membersOf: (service) =>
         service === 'node' ? [] : afterMoves(this.#record, this.#record.cluster?.[service] ?? []),
+      isOtherNode: (address) => this.#links.isOtherNode(address),
+      forward: (...call) => this.#links.forward(...call),
     });
     this.#startId = Buffer.from(runtime.random.bytes(12)).toString('base64url');
     const scheduler = new Scheduler(runtime);
@@ -132,12 +136,22 @@ export class NodeCore {
       describe: () => this.#describe(),
       hadLaterMetadata: () => this.#record.hadLaterMetadata === true,
       onClaim: (claim) => this.#claims.receive(claim),
+      onProbe: (args) => this.#links.watch.receive(args),
       findings: () =>
-        [this.#work, this.#claims, this.#protection, audit].flatMap((one) => one?.findings ?? []),
+        [this.#links, this.#work, this.#claims, this.#protection, audit].flatMap(
+          (one) => one?.findings ?? [],
+        ),
     });
     this.#control.register('node', (request) => service.handle(request));
     const local = { address: record.address, dispatch: this.#control.dispatch.bind(this.#control) };
     this.#connections = new Connections({ tls, runtime, local });
+    this.#links = new NodeLinks({
+      ...this.#succession(),
+      connections: this.#connections,
+      options,
+      runtime,
+      roles,
+    });
     this.#claims = new AddressClaims({
       ...this.#succession(),
       signal: deps.signal,
@@ -155,6 +169,7 @@ export class NodeCore {
     const { options, addresses, directory, resources, runtime, logger, signal } = this.#deps;
     await this.#audit?.check();
     resources.add('control connections', this.#connections);
+    resources.add('link watch', this.#links.watch);
     await resources.add('control port', this.#control).listen();
     if (directory.record === undefined) await storeFirstRecord(this.#deps, this.#record);
     await prepareDirectory?.(directory);
@@ -198,6 +213,7 @@ export class NodeCore {
       scheduler: this.#scheduler,
       audit: this.#audit,
       refusalOfWrites: (isUpload) => this.#protection.refusal(isUpload),
+      isCutOff: () => this.#links.watch.isCutOff,
       serveEarly: (name, handle) => this.#control.register(name, handle),
       onFailure: this.#deps.onFailure,
     };
@@ -208,6 +224,7 @@ export class NodeCore {
       this.roles.datanode = resources.add('datanode', await startDatanodeRole(environment));
     }
     this.#protection.upkeep.verifySoon();
+    this.#links.watch.start(cluster.id);
     return environment;
   }
 
@@ -267,6 +284,7 @@ export class NodeCore {
   /** Rejects unless this node can reach the OM and, as a datanode, has the data that it should. */
   async checkReady(timeoutMs: number): Promise<void> {
     checkDrivesAnswer(this.#deps.directory.mirror);
+    this.#links.checkReady();
     if (this.roles.datanode?.isRegistered === false) {
       throw new StoreError('Unavailable', 'the SCM does not answer the heartbeats of this node');
     }
@@ -280,6 +298,7 @@ export class NodeCore {
     const { runtime, logger, signal } = this.#deps;
     const leader = () => (this.roles.om && leads(this.roles.om) ? this.#client : undefined);
     observeCluster({ metrics, nodeId: this.#record.id, runtime, logger, signal, leader });
+    this.#links.observe(metrics);
     observeTasks(metrics, this.#record.id, this.#scheduler, runtime);
     this.#audit?.observe(metrics, this.#record.id);
   }
@@ -290,6 +309,7 @@ export class NodeCore {
     }
     this.#control.updateTls(tls);
     this.#connections.updateTls(tls);
+    this.#links.watch.updateTls(tls);
     this.#client?.blocks.updateTls(tls);
     for (const [, role] of this.running) role.updateTls(tls);
   }

@@ -45,6 +45,8 @@ export interface NodeServiceDependencies extends Pick<Inspected, 'mirror' | 'rol
   describe(): NodeDescription;
   hadLaterMetadata(): boolean;
   onClaim(claim: AddressClaim): Promise<void>;
+  /** See `LinkWatch.receive`. */
+  onProbe(args: unknown): unknown;
   /** Those of the node's background work. */
   findings(): readonly Finding[];
 }
@@ -100,6 +102,8 @@ export class NodeService {
       case 'claimAddress':
         await this.#deps.onClaim(parseClaim(args));
         return {};
+      case 'probeLink':
+        return this.#deps.onProbe(args);
       case 'inspect':
         return await this.#inspect();
       case 'writeOffDisk':

@@ -2,7 +2,7 @@ import { lookup } from 'node:dns/promises';
 import { connect, createServer } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { nodeRuntime } from 'kontiki';
-import { fileThreadCount, fileThreadWarning } from 'kontiki/internal';
+import { dial, fileThreadCount, fileThreadWarning } from 'kontiki/internal';
 import { FileThreads } from '../common/file-threads.js';
 import { installedRelease } from '../common/release.js';
 import type { ChecksumPlatform } from '../datanode/index.js';
@@ -66,7 +66,8 @@ function tryPort(host: string, port: number): Promise<void> {
 
 function reachPort({ host, port }: HostAndPort, timeoutMs: number): Promise<void> {
   return new Promise((resolve, reject) => {
-    const socket = connect({ host, port, timeout: timeoutMs }, () => {
+    const socket = dial({ host, port }, (address) => connect({ ...address, timeout: timeoutMs }));
+    socket.on('connect', () => {
       resolve();
       socket.end();
     });

@@ -58,6 +58,7 @@ export interface RoleEnvironment {
   readonly audit?: Pick<AuditLog, 'record' | 'add'> | undefined;
   readonly signal: AbortSignal;
   refusalOfWrites(isUpload: boolean): Error | undefined;
+  isCutOff(): boolean;
   /** Serves the calls of a role whose start has not finished. */
   serveEarly(role: 'om' | 'scm', handle: ControlHandler): void;
   onFailure(error: Error): void;
@@ -136,6 +137,7 @@ export async function startDatanodeRole(environment: RoleEnvironment): Promise<D
     diskOwnerId: environment.record.diskOwnerId,
     registersLater: true,
     zone: options.zone,
+    isCutOff: environment.isCutOff,
     scm: client.scm,
     // Threads follow the load if `portThreads` is not set, which differs from a value of 0.
     settings:

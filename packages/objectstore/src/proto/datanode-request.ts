@@ -172,7 +172,7 @@ const BODIES = new Map<number, Body>([
 ]);
 
 /** A ContainerCommandRequestProto, up to `request.data`, which the caller sends after it. */
-export function encodeRequest(request: DatanodeRequest): Buffer {
+export function encodeRequest(request: DatanodeRequest, nodeId = request.nodeId): Buffer {
   const writer = new WireWriter();
   writer.number(1, request.command);
   if (request.traceId !== '') writer.text(2, request.traceId);
@@ -187,6 +187,7 @@ export function encodeRequest(request: DatanodeRequest): Buffer {
   if (request.command === Command.StreamInit && request.isLast) writer.number(1004, 1);
   if (request.digest !== 0) writer.number(1000, request.digest);
   if (request.shardPlace !== 0) writer.number(1005, request.shardPlace);
+  if (nodeId !== '') writer.text(1006, nodeId);
   if (request.whole !== undefined) {
     writeWhole(writer, 1001, request.whole);
     for (const chunk of request.chunks) writeChunk(writer, 1002, chunk);
@@ -210,6 +211,7 @@ export function decodeRequest(bytes: Uint8Array): DatanodeRequest {
     else if (field === 1003) request.data = reader.bytes();
     else if (field === 1004) request.isLast = reader.number() !== 0;
     else if (field === 1005) request.shardPlace = reader.number();
+    else if (field === 1006) request.nodeId = reader.text();
   }
   if (request.command === 0) throw malformed('it has no command');
   if (request.traceId.length > MAX_TRACE_ID_LENGTH) throw malformed('its traceID is too long');

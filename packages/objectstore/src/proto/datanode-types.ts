@@ -83,6 +83,8 @@ export interface DatanodeRequest {
   digest: number;
   /** A read of a piece: what `placeOf` must give for the shard. */
   shardPlace: number;
+  /** The datanode that the request is meant for, or empty. Any other refuses it. */
+  nodeId: string;
   /** The last write of a piece: its block. A read of one: the length that the reader assumes. */
   whole: WholeBlock | undefined;
   /** A write of a piece: the bytes of `chunk`. */
@@ -114,6 +116,7 @@ export function createRequest(
     isUncommitted: false,
     digest: 0,
     shardPlace: 0,
+    nodeId: '',
     whole: undefined,
     data: undefined,
     unsupported: undefined,

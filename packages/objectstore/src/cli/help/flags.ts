@@ -41,7 +41,17 @@ const START: readonly HelpGroup[] = [
   },
   {
     title: 'Cluster',
-    names: ['--peers', '--join', '--address', '--port', '--bind', '--roles', '--zone', '--moved'],
+    names: [
+      '--peers',
+      '--join',
+      '--address',
+      '--port',
+      '--bind',
+      '--roles',
+      '--zone',
+      '--leader-zone',
+      '--moved',
+    ],
     example: `${NAME} start --peers host1:9854,host2:9854,host3:9854 ${tlsAs('node')}`,
   },
   {

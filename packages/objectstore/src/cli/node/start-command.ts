@@ -8,6 +8,8 @@ import type { StartFlags } from './start-options.js';
 
 const DEFAULT_DIRECTORY = 'objectstore-data';
 
+const OZONE_HOST_HELP = "the interface for Ozone's clients (default: that of the cluster ports)";
+
 export function addStartCommand(program: Command): void {
   const command = program
     .command('start')
@@ -22,6 +24,7 @@ export function addStartCommand(program: Command): void {
       repeatedDisks,
     )
     .option('--zone <name>', 'the rack or site of the node; data is spread over zones')
+    .option('--leader-zone <name>', 'the zone whose nodes lead whenever they can')
     .option('--bucket <names>', 'create these buckets if they are missing', list)
     .option('--declare <file>', 'create or update the keys, buckets and webhooks of this file')
     .option('--master-key-file <file>', 'the keys for encryption at rest, the current one first')
@@ -36,10 +39,7 @@ export function addStartCommand(program: Command): void {
     .option('--https-cert <file>', 'serve S3 and the console over HTTPS with this PEM chain')
     .option('--https-key <file>', 'the key of --https-cert')
     .option('--ozone', "serve Apache Ozone's clients, without authentication")
-    .option(
-      '--ozone-host <host>',
-      "the interface for Ozone's clients (default: that of the cluster ports)",
-    )
+    .option('--ozone-host <host>', OZONE_HOST_HELP)
     .option('--ozone-port <port>', 'the port for Hadoop RPC (default: 9862)', port)
     .option('--ozone-grpc-port <port>', 'the port for gRPC (default: 8981)', port)
     .option('--peers <addresses>', 'form a cluster of these nodes, this one included', list)

@@ -32,6 +32,7 @@ export interface StartFlags extends TlsFiles, AuditFlags {
   readonly dir?: string;
   readonly disk?: readonly string[];
   readonly zone?: string;
+  readonly leaderZone?: string;
   readonly bucket?: readonly string[];
   readonly declare?: string;
   readonly masterKeyFile?: string;
@@ -109,6 +110,7 @@ export function nodeOptionsOf(
     directory: flags.dir ?? directoryIn(properties) ?? defaultDirectory,
     disks: flags.disk,
     zone: flags.zone,
+    leaderZone: flags.leaderZone,
     address: flags.address,
     port: flags.port,
     bindHost: flags.bind,

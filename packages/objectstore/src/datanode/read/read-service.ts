@@ -1,5 +1,5 @@
 import { type Loan, type ServerStream, StatusCode, type StreamListener } from 'kontiki';
-import { isRetainedBy, loanOf } from 'kontiki/internal';
+import { isRetainedBy, loanOf, misroutedError } from 'kontiki/internal';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { messageOf } from '../../model/errors.js';
 import { decodeRequest } from '../../proto/datanode-request.js';
@@ -14,6 +14,7 @@ import type { limitLargeReads } from './large-reads.js';
 import { failureOf, type ReadRequests } from './read-requests.js';
 
 export interface ReadServiceDependencies {
+  readonly nodeId: string;
   readonly requests: ReadRequests;
   readonly metrics: DatanodeMetrics;
   readonly largeReads: ReturnType<typeof limitLargeReads>;
@@ -61,6 +62,10 @@ export class ReadStream implements StreamListener {
   onMessage(message: Uint8Array): void {
     try {
       const request = decodeRequest(message);
+      const { nodeId } = this.#deps;
+      if (request.nodeId !== '' && request.nodeId !== nodeId) {
+        throw misroutedError(request.nodeId.slice(0, 64), nodeId);
+      }
       if (request.data !== undefined && !this.#hasPieces) this.#stream.lendMessages?.();
       this.#hasPieces ||= request.data !== undefined;
       this.#queue.push(request);

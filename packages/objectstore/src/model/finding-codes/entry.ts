@@ -22,10 +22,12 @@ export interface FindingFields {
   readonly isRemovable?: boolean;
   /** Which backup has failed: that of the OM and the SCM, or that of the block index. */
   readonly backup?: 'metadata' | 'index';
-  /** The address of the node that `node` cannot reach. */
+  /** The address of the node that `node` cannot reach, or reaches badly. */
   readonly peer?: string;
   /** The ports of `peer` that cannot be reached. */
   readonly ports?: readonly number[];
+  /** What is wrong with the link from `node` to `peer`. */
+  readonly fault?: 'one-way' | 'large-packets' | 'slow';
   /** The container that cannot be copied or moved. */
   readonly containerId?: number;
   /** How many containers the finding is about. */
@@ -86,6 +88,7 @@ export type Guide =
   | 'upgrades'
   | 'monitoring'
   | 'cluster'
+  | 'network'
   | 'maintenance'
   | 'zones'
   | 'clean-up'

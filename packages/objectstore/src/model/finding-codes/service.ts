@@ -61,6 +61,22 @@ export const SERVICE_FINDINGS = {
     remedy: "Check the firewall, and the other node's `--bind`.",
     guides: ['cluster'],
   },
+  NodeCutOff: {
+    severity: 'warning',
+    fields: ['node'],
+    meaning:
+      'A node runs, but has no working links to the others, which reach each other. It leads ' +
+      'nothing, is not ready, and counts as silent.',
+    remedy: 'Repair its network. It then returns by itself.',
+    guides: ['network'],
+  },
+  LinkFaulty: {
+    severity: 'warning',
+    fields: ['node', 'peer', 'fault'],
+    meaning: 'The link between two nodes is one-way, loses large packets, or is slow.',
+    remedy: 'Check the firewall, the MTU or the speed of the node that several findings share.',
+    guides: ['network'],
+  },
   ClockOff: {
     severity: 'warning',
     fields: ['node', 'offsetMs'],

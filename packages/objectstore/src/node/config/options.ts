@@ -117,6 +117,10 @@ export interface NodeOptions {
    */
   readonly zone?: string | undefined;
   /**
+   * The zone whose nodes lead the OM, the SCM and the pipelines whenever they can. It needs `zone`.
+   */
+  readonly leaderZone?: string | undefined;
+  /**
    * `host:port`, at which nodes and clients reach this node. It listens on this port and the next
    * five. Default: the one of `peers` that is this machine's, the stored one, or 127.0.0.1:9854.
    */
@@ -200,6 +204,7 @@ const NODE_OPTIONS: Readonly<Record<keyof NodeOptions, v.GenericSchema>> = {
   directory: v.optional(v.pipe(v.string(), v.minLength(1))),
   disks: texts,
   zone: text,
+  leaderZone: text,
   address: text,
   port,
   bindHost: text,
@@ -263,6 +268,13 @@ export function checkNodeOptions(options: NodeOptions): void {
   }
   if (options.redundancy !== undefined) parseRedundancy(options.redundancy);
   if (options.zone !== undefined) checkZone(options.zone);
+  if (options.leaderZone !== undefined) checkZone(options.leaderZone);
+  if (options.leaderZone !== undefined && options.zone === undefined) {
+    throw new StoreError(
+      'InvalidConfiguration',
+      'leaderZone (--leader-zone) needs the zone of this node: give --zone too',
+    );
+  }
   if (options.accessKey !== undefined) cleanPresetKey(options.accessKey);
 }
 

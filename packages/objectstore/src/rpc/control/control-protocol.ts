@@ -1,6 +1,7 @@
 /**
  * The control protocol: one gRPC stream from a client to a node carries many concurrent calls. A
- * request is the JSON text `[id, request]`, and a reply is `[id, reply]`.
+ * request is the JSON text `[id, request, address]`, and a reply is `[id, reply]`. The address is
+ * the one that the caller has dialled. Release 0.4.0 neither sends nor checks it.
  */
 import * as v from 'valibot';
 import { type ErrorRecord, StoreError } from '../../model/errors.js';
@@ -28,6 +29,11 @@ export interface ControlRequest {
    */
   readonly from?: ControlCaller | undefined;
   /**
+   * The caller cannot reach the leader at `to`. A member that follows that leader passes the call
+   * on. Release 0.4.0 redirects the caller instead.
+   */
+  readonly forward?: { readonly to: string; readonly timeoutMs: number } | undefined;
+  /**
    * Only within a process. A query calls it as it reads a row, with the prefix of its table and its
    * key, and without a key as it begins a scan.
    */
@@ -39,7 +45,14 @@ export interface ControlRequest {
 export type ControlReply = { readonly result: unknown } | { readonly error: ErrorRecord };
 export type ControlHandler = (request: ControlRequest) => Promise<unknown>;
 
-export const parseRequest = parser<[number, ControlRequest]>(
+const MAX_FORWARD_MS = 60_000;
+
+/** Any reply to it shows that a connection works. Its arguments are ignored. */
+export const PING: ControlRequest = { service: 'node', method: 'ping', requestId: '-', args: {} };
+/** Fills a jumbo frame, and still fits into the first window of a TCP connection. */
+export const PADDING = '.'.repeat(9500);
+
+export const parseRequest = parser<[number, ControlRequest, string | undefined]>(
   v.tuple([
     count,
     v.object({
@@ -49,7 +62,11 @@ export const parseRequest = parser<[number, ControlRequest]>(
       requestId: v.pipe(v.string(), v.regex(/^[ -~]{1,64}$/)),
       args: v.unknown(),
       from: v.optional(v.object({ isNode: v.optional(v.boolean()), user: v.optional(v.string()) })),
+      forward: v.optional(
+        v.object({ to: v.string(), timeoutMs: v.pipe(count, v.maxValue(MAX_FORWARD_MS)) }),
+      ),
     }),
+    v.optional(v.string()),
   ]),
 );
 
@@ -57,6 +74,16 @@ export const encodeJson = (value: unknown): Buffer => Buffer.from(JSON.stringify
 
 export function decodeJson(bytes: Uint8Array): unknown {
   return JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString());
+}
+
+/** See `Connections.send`. With `isMisrouted`, the address has led to another node. */
+export function unreachable(
+  address: string,
+  why: string,
+  { cause, ...more }: { cause?: Error | undefined; isLate?: boolean; isMisrouted?: true } = {},
+): StoreError {
+  const details = { isUnreachable: true, why, ...more };
+  return new StoreError('Unavailable', `cannot reach ${address}: ${why}`, { cause, details });
 }
 
 /** Sends the caller elsewhere: to `leader` if it is known, otherwise to one of `members`. */

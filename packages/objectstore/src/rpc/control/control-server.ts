@@ -16,9 +16,11 @@ import {
   type ControlRequest,
   decodeJson,
   encodeJson,
+  PING,
   parseRequest,
   redirect,
   type ServiceName,
+  unreachable,
 } from './control-protocol.js';
 
 /** A call of a client that is no node, once it has ended. */
@@ -44,6 +46,10 @@ export interface ControlServerOptions {
   clusterId(): string | undefined;
   /** Where to send the callers of a service that does not run here. */
   membersOf(service: ServiceName): readonly string[];
+  /** Whether an address is known to be another node's. Any other may be an alias of this one. */
+  isOtherNode?(address: string): boolean;
+  /** Calls a leader for a caller that cannot reach it, as `Connections.send` does. */
+  forward?(address: string, request: ControlRequest, timeoutMs: number): Promise<unknown>;
 }
 
 /** A stream is not read while this many of its calls are in flight. */
@@ -118,19 +124,21 @@ export class ControlServer {
       if (shouldPause) stream.pause();
       else stream.resume();
     };
-    const answer = async (id: number, request: ControlRequest): Promise<void> => {
+    const answer = async (id: number, request: ControlRequest, dialled?: string): Promise<void> => {
       inFlight++;
       regulate();
       from ??= request.from ?? {};
       const isRecorded = this.#options.onServed !== undefined && !from.isNode;
-      const result = isRecorded ? this.#observe(request, from, stream) : this.dispatch(request);
-      if (!stream.send(await this.#reply(id, request, result))) isFull = true;
+      const caller = from;
+      const result = () =>
+        isRecorded ? this.#observe(request, caller, stream) : this.#execute(request);
+      if (!stream.send(await this.#reply(id, request, dialled, result))) isFull = true;
       inFlight--;
       regulate();
     };
     return {
       onMessage(message) {
-        let parsed: [number, ControlRequest];
+        let parsed: ReturnType<typeof parseRequest>;
         try {
           parsed = parseRequest(decodeJson(message));
         } catch {
@@ -154,7 +162,7 @@ export class ControlServer {
     const startMs = runtime.clock.nowMs();
     const end = (outcome: Pick<ServedCall, 'result' | 'failure'>): void =>
       onServed?.({ request, user, peer, ...outcome, durationMs: runtime.clock.nowMs() - startMs });
-    const result = await this.dispatch(request).catch((failure) => {
+    const result = await this.#execute(request).catch((failure) => {
       end({ failure });
       throw failure;
     });
@@ -162,9 +170,43 @@ export class ControlServer {
     return result;
   }
 
-  async #reply(id: number, request: ControlRequest, result: Promise<unknown>): Promise<Uint8Array> {
+  #execute(request: ControlRequest): Promise<unknown> {
+    const reply = this.dispatch(request);
+    return request.forward ? reply.catch((error) => this.#forward(request, error)) : reply;
+  }
+
+  /** The forwarded request has no `forward`, so it makes one hop at most. */
+  async #forward(
+    { forward, from: _, ...request }: ControlRequest,
+    refusal: unknown,
+  ): Promise<unknown> {
+    const { details } = isStoreError(refusal, 'Unavailable') ? refusal : { details: undefined };
+    const send = this.#options.forward;
+    if (!send || forward === undefined || details?.['leader'] !== forward.to) throw refusal;
     try {
-      const reply: ControlReply = { result: await result };
+      return await send(forward.to, request, forward.timeoutMs);
+    } catch (error) {
+      if (!isStoreError(error) || error.details['isUnreachable'] !== true) throw error;
+      // The caller has reached this node, and must not take the failure for its own.
+      const isLate = error.details['isLate'] === true;
+      throw new StoreError('Unavailable', error.message, { details: { ...details, isLate } });
+    }
+  }
+
+  async #reply(
+    id: number,
+    request: ControlRequest,
+    dialled: string | undefined,
+    execute: () => Promise<unknown>,
+  ): Promise<Uint8Array> {
+    const { service, method } = request;
+    try {
+      // `describe` is how a caller asks who is at an address.
+      if (dialled !== undefined && method !== 'describe' && this.#options.isOtherNode?.(dialled)) {
+        throw unreachable(dialled, 'its address leads to another node', { isMisrouted: true });
+      }
+      const isPing = service === PING.service && method === PING.method;
+      const reply: ControlReply = { result: isPing ? {} : await execute() };
       const bytes = encodeJson([id, reply]);
       if (bytes.length <= CONTROL_LIMITS.maxOutboundMessageBytes) return bytes;
       throw new StoreError('LimitExceeded', 'the reply is larger than 32 MiB: ask for less');

@@ -7,7 +7,8 @@ import { LeaderClient } from './leader-client.js';
 
 test('a last attempt that is too short for a reply does not hide the cause', async () => {
   let nowMs = 0;
-  const send = async (_address: string, _request: unknown, timeoutMs: number) => {
+  const send = async (_address: string, { method }: { method: string }, timeoutMs: number) => {
+    if (method === 'ping') return {};
     nowMs += Math.min(timeoutMs, 5000);
     if (timeoutMs >= 5000) throw new StoreError('Unavailable', 'writes need 2 running datanodes');
     throw new StoreError('Unavailable', 'no reply', { details: { isUnreachable: true } });

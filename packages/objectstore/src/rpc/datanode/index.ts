@@ -1,4 +1,14 @@
-import { type Logger, RaftClient, RaftProperties, type Timer, type TlsOptions } from 'kontiki';
+import {
+  GroupMismatchException,
+  type Logger,
+  NO_RETRY,
+  RaftClient,
+  RaftProperties,
+  RETRY_FOREVER_NO_SLEEP,
+  type RetryPolicy,
+  type Timer,
+  type TlsOptions,
+} from 'kontiki';
 import { MessagePool } from 'kontiki/internal';
 import {
   type AllocatedBlock,
@@ -65,6 +75,15 @@ const RAFT_DEFAULTS: Readonly<Record<string, string>> = {
   'raft.client.async.experimental.send-dummy-request': 'false',
   'raft.client.data-stream.outstanding-requests.max': '16',
   'raft.client.data-stream.request.timeout': '3s',
+};
+
+/** A pipeline that two members have removed is gone. The third may be down, and never say so. */
+const UNTIL_REMOVED: RetryPolicy = {
+  handle(event) {
+    const isRemoved = event.cause instanceof GroupMismatchException && event.causeCount >= 2;
+    return (isRemoved ? NO_RETRY : RETRY_FOREVER_NO_SLEEP).handle(event);
+  },
+  toString: () => 'until the pipeline is removed',
 };
 
 /** Up to this size, the extra round trips of a data stream cost more than it saves. */
@@ -137,7 +156,12 @@ class DatanodeClient implements BlockClient {
     signal.throwIfAborted();
     const { layout } = block.pipeline;
     if (layout === undefined) {
-      return await this.#writerOf(block.pipeline).stream({ id: block, data, signal });
+      return await this.#writerOf(block.pipeline).stream({
+        id: block,
+        data,
+        length: expectedBytes,
+        signal,
+      });
     }
     if (expectedBytes === undefined) return undefined;
     try {
@@ -234,6 +258,7 @@ class DatanodeClient implements BlockClient {
       ...(leaderId !== undefined && members.some((one) => one.id === leaderId) && { leaderId }),
       ...(this.#tls !== undefined && { tls: { default: this.#tls } }),
       properties: this.#properties,
+      retryPolicy: UNTIL_REMOVED,
       transport: this.#transport,
       runtime,
       logger,

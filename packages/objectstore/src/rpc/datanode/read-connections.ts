@@ -1,12 +1,5 @@
-import type {
-  ClientStream,
-  RpcChannel,
-  RpcTransport,
-  StreamListener,
-  TlsOptions,
-  TransportLimits,
-} from 'kontiki';
-import { MessagePool } from 'kontiki/internal';
+import type { ClientStream, StreamListener, TlsOptions, TransportLimits } from 'kontiki';
+import { isMisrouted, MessagePool, type ReplaceableChannel } from 'kontiki/internal';
 import { addAbortListener, removeAbortListener } from '../../common/signals.js';
 import { StallWatch } from '../../common/stall-watch.js';
 import { addressOf } from '../../model/address.js';
@@ -21,7 +14,8 @@ import {
   READ_SERVICE_PATH,
   Result,
 } from '../../proto/datanode-types.js';
-import { CONTROL_LIMITS, type StoreRuntime, transportOf } from '../transport.js';
+import { NodeChannels, type NodeChannelsOptions } from '../node-channels.js';
+import { CONTROL_LIMITS } from '../transport.js';
 
 /** The limits of the read port. */
 export const READ_LIMITS: TransportLimits = {
@@ -31,9 +25,7 @@ export const READ_LIMITS: TransportLimits = {
   sendBufferBytes: 1024 * 1024,
 };
 
-export interface ReadConnectionsOptions {
-  readonly tls: TlsOptions | undefined;
-  readonly runtime: StoreRuntime;
+export interface ReadConnectionsOptions extends NodeChannelsOptions {
   /** How long a node may be silent while a reply is due. */
   readonly timeoutMs: number;
 }
@@ -83,7 +75,8 @@ type Settle = (reply: DatanodeResponse | StoreError) => void;
  * id.
  */
 class ReadConnection {
-  readonly channel: RpcChannel;
+  readonly channel: ReplaceableChannel;
+  readonly #nodeId: string;
   readonly #options: ReadConnectionsOptions;
   readonly #pool: MessagePool;
   readonly #pending = new Map<string, Settle>();
@@ -91,16 +84,25 @@ class ReadConnection {
   #shared: ClientStream | undefined;
   /** Earlier shared streams, which end after their last reply. */
   readonly #moved = new Set<ClientStream>();
+  /** The channel's generation in which the shared stream was opened. */
+  #sharedGeneration = 0;
   #ownStreams = 0;
   #lastId = 0;
 
-  constructor(channel: RpcChannel, pool: MessagePool, options: ReadConnectionsOptions) {
+  constructor(
+    channel: ReplaceableChannel,
+    nodeId: string,
+    pool: MessagePool,
+    options: ReadConnectionsOptions,
+  ) {
+    this.#nodeId = nodeId;
     this.#pool = pool;
     this.channel = channel;
     this.#options = options;
-    this.#stallWatch = new StallWatch(options.runtime, options.timeoutMs, () =>
-      this.#reset(`no reply within ${options.timeoutMs} ms`),
-    );
+    this.#stallWatch = new StallWatch(options.runtime, options.timeoutMs, () => {
+      this.#retire(this.#sharedGeneration);
+      this.#reset(`no reply within ${options.timeoutMs} ms`);
+    });
   }
 
   get isIdle(): boolean {
@@ -124,7 +126,7 @@ class ReadConnection {
       this.#stallWatch.begin();
       request.traceId = traceId;
       this.#shared ??= this.#openShared();
-      const head = encodeRequest(request);
+      const head = encodeRequest(request, this.#nodeId);
       this.#shared.send(request.data === undefined ? head : [head, request.data]);
     });
   }
@@ -143,20 +145,27 @@ class ReadConnection {
       ending ??= { failure };
       wake();
     };
-    const silent = (): void => end(`no reply within ${timeoutMs} ms`);
+    const { generation } = this.channel;
+    const silent = (): void => {
+      this.#retire(generation);
+      end(`no reply within ${timeoutMs} ms`);
+    };
     const stallWatch = new StallWatch(this.#options.runtime, timeoutMs, silent);
     const listener: StreamListener = {
       onMessage(message) {
         if (queue.push(message) >= MAX_QUEUED_RESPONSES) stream.pause();
         wake();
       },
-      onEnd: (status) => end(status.code === 0 ? undefined : status.message),
+      onEnd: (status) => {
+        if (isMisrouted(status.message)) this.#retire(generation);
+        end(status.code === 0 ? undefined : status.message);
+      },
     };
     const stream = this.channel.openStream(READ_SERVICE_PATH, listener, { pool: this.#pool });
     this.#ownStreams++;
     addAbortListener(signal, wake);
     try {
-      stream.send(encodeRequest(request));
+      stream.send(encodeRequest(request, this.#nodeId));
       stream.halfClose();
       for (;;) {
         signal?.throwIfAborted();
@@ -181,13 +190,18 @@ class ReadConnection {
     }
   }
 
-  close(): Promise<void> {
+  /** Its owner closes the channel. */
+  stop(): void {
     this.#stallWatch.cancel();
     this.#reset('the client is closed');
-    return new Promise((done) => this.channel.close(0, done));
+  }
+
+  #retire(generation: number): void {
+    if (generation === this.channel.generation) this.channel.retire();
   }
 
   #openShared(): ClientStream {
+    this.#sharedGeneration = this.channel.generation;
     const stream = this.channel.openStream(READ_SERVICE_PATH, {
       onMessage: (message) => {
         this.#stallWatch.progress();
@@ -208,7 +222,9 @@ class ReadConnection {
       },
       onEnd: ({ code, message }) => {
         const hasFailed = this.#moved.delete(stream) ? code !== 0 : this.#shared === stream;
-        if (hasFailed) this.#reset(message);
+        if (!hasFailed) return;
+        if (isMisrouted(message)) this.#retire(this.#sharedGeneration);
+        this.#reset(message);
       },
     });
     return stream;
@@ -242,49 +258,48 @@ class ReadConnection {
 /** One connection to each datanode's read port, made on first use. */
 export class ReadConnections {
   readonly #options: ReadConnectionsOptions;
-  readonly #transport: RpcTransport;
+  readonly #channels: NodeChannels;
   readonly #pool: MessagePool;
   readonly #connections = new Map<string, ReadConnection>();
-  #tls: TlsOptions | undefined;
   #isClosed = false;
 
   constructor(options: ReadConnectionsOptions) {
     this.#options = options;
-    this.#tls = options.tls;
     this.#pool = new MessagePool(options.runtime.timers);
-    this.#transport = transportOf(options.runtime);
+    this.#channels = new NodeChannels(options, READ_LIMITS);
   }
 
   /** Use the result at once: an idle connection may be closed. */
-  to({ address }: NodeRef): Pick<ReadConnection, 'call' | 'stream'> {
+  to({ id, address }: NodeRef): Pick<ReadConnection, 'call' | 'stream'> {
     if (this.#isClosed) throw new StoreError('Closed', 'the client is closed');
-    let connection = this.#connections.get(address);
+    const name = `${id} ${address}`;
+    let connection = this.#connections.get(name);
     if (connection === undefined) {
       if (this.#connections.size >= MAX_CONNECTIONS) this.#closeIdle();
-      const options = { tls: this.#tls, limits: READ_LIMITS };
-      const channel = this.#transport.createChannel(addressOf(address, 'datanodeRead'), options);
-      connection = new ReadConnection(channel, this.#pool, this.#options);
-      this.#connections.set(address, connection);
+      const channel = this.#channels.open(addressOf(address, 'datanodeRead'));
+      connection = new ReadConnection(channel, id, this.#pool, this.#options);
+      this.#connections.set(name, connection);
     }
     return connection;
   }
 
   updateTls(tls: TlsOptions): void {
-    this.#tls = tls;
-    for (const { channel } of this.#connections.values()) channel.updateTls?.(tls);
+    this.#channels.updateTls(tls);
   }
 
-  async close(): Promise<void> {
+  close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.all([...this.#connections.values()].map((connection) => connection.close()));
+    for (const connection of this.#connections.values()) connection.stop();
     this.#connections.clear();
+    return this.#channels.close();
   }
 
   #closeIdle(): void {
-    for (const [address, connection] of this.#connections) {
+    for (const [name, connection] of this.#connections) {
       if (!connection.isIdle) continue;
-      this.#connections.delete(address);
-      void connection.close();
+      this.#connections.delete(name);
+      connection.stop();
+      void this.#channels.release(connection.channel);
     }
   }
 }

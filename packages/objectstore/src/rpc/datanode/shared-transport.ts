@@ -72,7 +72,11 @@ class ChannelShare implements RpcChannel {
   }
 }
 
-/** Lets the Raft clients of all pipelines use one connection to each datanode. */
+/**
+ * Lets the Raft clients of all pipelines use one connection to each datanode. A client closes its
+ * channel when the connection is silent or leads to the wrong node, so a connection that any client
+ * has closed gets no further users.
+ */
 export class SharedTransport implements RpcTransport {
   readonly usesNodeTls = true;
   readonly #transport: RpcTransport;
@@ -93,11 +97,11 @@ export class SharedTransport implements RpcTransport {
     this.#channels.set(target, shared);
     shared.users++;
     return new ChannelShare(shared.channel, (done) => {
+      if (this.#channels.get(target) === shared) this.#channels.delete(target);
       if (--shared.users > 0) {
         done();
         return;
       }
-      this.#channels.delete(target);
       shared.channel.close(0, done);
     });
   }

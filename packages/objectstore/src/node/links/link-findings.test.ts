@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Link } from './link.js';
+import { linkFindings } from './link-findings.js';
+import { SILENT, SLOW, SOUND } from './views.test-support.js';
+
+const LOSSY: Link = { ...SILENT, quality: 'lossy' };
+
+function findingsOf(outgoing: Link, incoming?: Link, { isCutOff = false, heardForMs = 9000 } = {}) {
+  const links = [{ peer: { id: 'b', address: 'b:9854' }, outgoing, incoming, heardForMs }];
+  return linkFindings({ isCutOff, links }, 'a:9854');
+}
+
+test('a finding names both ends of a link, and its fault', () => {
+  const faults = [
+    [SILENT, SOUND, /from a:9854 to b:9854 is one-way/],
+    [LOSSY, LOSSY, /from a:9854 to b:9854 loses large packets/],
+    [SLOW, SOUND, /from a:9854 to b:9854 is slow/],
+  ] as const;
+  for (const [outgoing, incoming, text] of faults) {
+    assert.match(JSON.stringify(findingsOf(outgoing, incoming)), text);
+  }
+});
+
+test('a peer that is down, or has just started, has no faulty link', () => {
+  assert.deepEqual(findingsOf(SOUND, SOUND), []);
+  assert.deepEqual(findingsOf(SILENT), []);
+  assert.deepEqual(findingsOf(SILENT, SOUND, { heardForMs: 1000 }), []);
+});
+
+test('a node that is cut off says in which direction', () => {
+  const textOf = (outgoing: Link, incoming: Link) =>
+    JSON.stringify(findingsOf(outgoing, incoming, { isCutOff: true })[0]);
+  assert.match(textOf(SOUND, SILENT), /b:9854 cannot connect to it.*NodeCutOff/);
+  assert.match(textOf(SILENT, SOUND), /it cannot connect to b:9854/);
+  assert.match(textOf(LOSSY, LOSSY), /its links to b:9854 lose large packets/);
+});

@@ -1,0 +1,88 @@
+import type { Logger, MetricRegistries } from 'kontiki';
+import { StoreError } from '../../model/errors.js';
+import type { Finding } from '../../model/findings.js';
+import type { Connections } from '../../rpc/control/connections.js';
+import { type ControlRequest, unreachable } from '../../rpc/control/control-protocol.js';
+import type { StoreRuntime } from '../../rpc/transport.js';
+import type { NodeOptions } from '../config/options.js';
+import type { NodeRecord } from '../startup/node-record.js';
+import { groupsOf, type RaftRoles } from './groups.js';
+import { LeaderSteward } from './leader-steward.js';
+import { cutOffReasonOf, linkFindings, observeLinks } from './link-findings.js';
+import { LinkWatch } from './link-watch.js';
+
+export interface NodeLinksDependencies {
+  readonly options: Pick<NodeOptions, 'tls' | 'zone' | 'leaderZone'>;
+  readonly roles: RaftRoles;
+  readonly connections: Pick<Connections, 'relay'>;
+  readonly runtime: StoreRuntime;
+  readonly logger: Logger;
+  record(): Pick<NodeRecord, 'id' | 'address' | 'moves'>;
+}
+
+/** A node's watch of its links, and all that the node does about them. */
+export class NodeLinks {
+  readonly watch: LinkWatch;
+  readonly #deps: NodeLinksDependencies;
+  #wasCutOff = false;
+
+  constructor(dependencies: NodeLinksDependencies) {
+    const { options, roles, runtime, logger } = dependencies;
+    const { id, address } = dependencies.record();
+    const steward = new LeaderSteward({ nodeId: id, clock: runtime.clock, logger });
+    this.#deps = dependencies;
+    this.watch = new LinkWatch({
+      tls: options.tls,
+      runtime,
+      roles,
+      node: { id, address },
+      isPreferred: options.leaderZone !== undefined && options.leaderZone === options.zone,
+      onViews: (groups, views) => {
+        this.#logChange();
+        steward.advise(groups, views);
+      },
+    });
+  }
+
+  get findings(): Finding[] {
+    return linkFindings(this.watch, this.#deps.record().address);
+  }
+
+  /** Throws while this node is cut off. */
+  checkReady(): void {
+    const reason = cutOffReasonOf(this.watch);
+    if (reason !== undefined)
+      throw new StoreError('Unavailable', `this node is cut off: ${reason}`);
+  }
+
+  observe(metrics: MetricRegistries): void {
+    observeLinks(metrics, this.#deps.record().id, this.watch);
+  }
+
+  /** See `ControlServerOptions`. */
+  isOtherNode(address: string): boolean {
+    const own = this.#deps.record();
+    if (address === own.address || own.moves?.[address] === own.address) return false;
+    return groupsOf(this.#deps.roles).some(({ voters }) =>
+      voters.some((voter) => voter.address === address && voter.id !== own.id),
+    );
+  }
+
+  /** See `ControlServerOptions`. */
+  async forward(address: string, request: ControlRequest, timeoutMs: number): Promise<unknown> {
+    if (this.watch.cannotReach(address)) throw unreachable(address, 'it replies to no probe');
+    return await this.#deps.connections.relay(address, request, timeoutMs);
+  }
+
+  #logChange(): void {
+    if (this.watch.isCutOff === this.#wasCutOff) return;
+    this.#wasCutOff = this.watch.isCutOff;
+    const reason = cutOffReasonOf(this.watch);
+    if (reason === undefined) this.#deps.logger.log('info', 'this node is no longer cut off');
+    else
+      this.#deps.logger.log(
+        'warn',
+        `this node is cut off, and leaves its work to others: ${reason}`,
+      );
+  }
+}
