@@ -11,6 +11,7 @@ import { DATANODE_ROWS } from './rules/datanode.js';
 import { HOST_ROWS } from './rules/hosts.js';
 import { KEY_GROUP_ROWS } from './rules/key-groups.js';
 import { MIRROR_ROWS } from './rules/mirror.js';
+import { NETWORK_ROWS } from './rules/network.js';
 import { NODE_ROWS } from './rules/node.js';
 import { OM_ROWS } from './rules/om.js';
 import { PIECE_RECOVERY_ROWS } from './rules/piece-recovery.js';
@@ -44,6 +45,7 @@ const ROWS: readonly Row[] = [
   ...GUARANTEE_ROWS,
   ...REPLY_ROWS,
   ...READ_ROWS,
+  ...NETWORK_ROWS,
 ];
 
 export function fixMutants(): Mutant[] {

@@ -10,6 +10,7 @@ import { CODING_OCCASIONS } from './occasions/coding.js';
 import { DISK_OCCASIONS } from './occasions/disks.js';
 import { GUARANTEE_OCCASIONS } from './occasions/guarantees.js';
 import { MIRROR_OCCASIONS } from './occasions/mirror.js';
+import { NETWORK_OCCASIONS } from './occasions/network.js';
 import { NODE_OCCASIONS } from './occasions/nodes.js';
 import type { Occasion } from './occasions/occasion.js';
 import { OM_OCCASIONS } from './occasions/om.js';
@@ -20,6 +21,7 @@ import { SCM_OCCASIONS } from './occasions/scm.js';
 /** The first that matches a title counts. */
 const OCCASIONS: readonly Occasion[] = [
   ...GUARANTEE_OCCASIONS,
+  ...NETWORK_OCCASIONS,
   ...MIRROR_OCCASIONS,
   ...PACK_OCCASIONS,
   ...DISK_OCCASIONS,

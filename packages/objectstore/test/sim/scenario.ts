@@ -8,8 +8,10 @@ import { COPY_FAULTS } from './faults/copy-faults.js';
 import { DRIVE_FAULTS, MIRROR_FAULTS } from './faults/drive-faults.js';
 import { HOST_FAULTS } from './faults/host-faults.js';
 import { FAULTS, FAULTS_WITHOUT_DIRECTORY, START_FAULTS } from './faults/index.js';
+import { CHECKED_LINK_FAULTS, LINK_FAULTS } from './faults/link-faults.js';
 import { READ_FAULTS } from './faults/read-errors.js';
 import { THREAD_FAULTS } from './faults/thread-faults.js';
+import { SERVICE_CHECK_MS } from './invariants/service.js';
 import { OPERATIONS } from './workload/operations.js';
 
 export interface PlannedFault {
@@ -303,6 +305,22 @@ function worn(base: Scenario): Scenario {
   return { ...base, faults: faults.sort((a, b) => a.atMs - b.atMs) };
 }
 
+/**
+ * A node fails in part among the other faults in a third of the clusters. In a sixth, that happens
+ * alone before them, and the other nodes must serve.
+ */
+function withFaultyLinks(base: Scenario): Scenario {
+  const random = new SeededRandom(mix(base.seed, 0x11c5));
+  const kind = base.founders < 3 || base.clients === 0 ? -1 : random.below(6);
+  if (kind === 0) {
+    const later = base.faults.map((one) => ({ ...one, atMs: one.atMs + SERVICE_CHECK_MS }));
+    const faults = [...plan(random, CHECKED_LINK_FAULTS, 1, 1000), ...later];
+    return { ...base, faults, durationMs: base.durationMs + SERVICE_CHECK_MS };
+  }
+  const ofLinks = plan(random, LINK_FAULTS, Number(kind === 1 || kind === 2), base.durationMs);
+  return { ...base, faults: [...base.faults, ...ofLinks].sort((a, b) => a.atMs - b.atMs) };
+}
+
 /** What the flags of the command ask of every seed. */
 export interface Kind {
   readonly coded?: true;
@@ -318,7 +336,7 @@ export function drawScenario(seed: number, kind: Kind = {}): Scenario {
   const base = isMachine ? drawCoded(seed, MACHINE_SHAPES, 75) : draw(seed);
   const isCrowded = kind.crowded ?? (!coded && !fault && seed % CROWDED_EVERY === 0);
   const busy = isCrowded ? crowded(base) : visited(fault ? withFault(base, fault) : base);
-  return worn(withReadErrors(hosted(seed % 4 >= 2 ? threaded(busy) : busy)));
+  return withFaultyLinks(worn(withReadErrors(hosted(seed % 4 >= 2 ? threaded(busy) : busy))));
 }
 
 /** The crowded runs that search for mutants. Most need neither a code nor several nodes. */

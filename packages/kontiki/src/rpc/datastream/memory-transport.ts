@@ -21,7 +21,7 @@ import type {
 /** How packets travel between the two ends of a connection. */
 export interface MemoryRoute {
   /** Calls `arrive` later, when the next packet gets there; never, to stall the connection. */
-  carry(direction: Direction, arrive: () => void): void;
+  carry(direction: Direction, arrive: () => void, bytes: number): void;
   /** A connection that is cut fails as soon as something is to arrive. */
   isCut(): boolean;
 }
@@ -106,12 +106,14 @@ class MemoryEnd implements PacketConnection {
   #carryNext(): void {
     if (this.#isCarrying || this.#inbox.length === 0 || !this.#reader.wantsMore) return;
     this.#isCarrying = true;
-    this.#options.route.carry(this.#options.receives, () => {
+    const arrive = (): void => {
       this.#isCarrying = false;
       if (this.#state === 'closed') return;
       if (this.#options.route.isCut()) this.#endBoth(new RaftIOException('connection reset'));
       else this.#arrive();
-    });
+    };
+    const bytes = this.#inbox.at(0)?.parts?.reduce((sum, { length }) => sum + length, 0) ?? 0;
+    this.#options.route.carry(this.#options.receives, arrive, bytes);
   }
 
   #arrive(): void {

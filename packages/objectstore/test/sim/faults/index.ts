@@ -12,6 +12,7 @@ import type { Fault } from './fault.js';
 import { FOLDER_FAULTS } from './folder-faults.js';
 import { HOST_FAULTS } from './host-faults.js';
 import { INCIDENTS } from './incidents.js';
+import { CHECKED_LINK_FAULTS, LINK_FAULTS } from './link-faults.js';
 import { NETWORK_FAULTS } from './network-faults.js';
 import { PACK_FAULTS } from './pack-faults.js';
 import { PLANNED_WORK } from './planned-work.js';
@@ -60,12 +61,14 @@ export const FAULTS_WITHOUT_DIRECTORY: readonly Fault[] = [
   ...CODING_FAULTS.filter(({ name }) => name.endsWith('a trailer')),
 ];
 
-/** They act on a node's threads, hosts, reads and sectors, wherever its metadata is. */
+/** They act on a node's threads, hosts, reads, sectors and links, wherever its metadata is. */
 export const PART_FAULTS: readonly Fault[] = [
   ...THREAD_FAULTS,
   ...HOST_FAULTS,
   ...READ_FAULTS,
   ...SECTOR_FAULTS,
+  ...LINK_FAULTS,
+  ...CHECKED_LINK_FAULTS,
 ];
 
 /** All that a scenario may name. */

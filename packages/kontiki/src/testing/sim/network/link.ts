@@ -6,6 +6,31 @@ export interface LinkWaiter {
   onLinkRestored(): void;
 }
 
+/** A TCP connection, which all streams of a channel share. */
+export class Connection {
+  /** The server's. */
+  readonly port: number;
+  readonly openedUs: number;
+  /** The channel's next stream takes a new connection. */
+  isLost = false;
+
+  constructor(address: string, openedUs: number) {
+    this.port = Number(address.slice(address.lastIndexOf(':') + 1));
+    this.openedUs = openedUs;
+  }
+}
+
+/** What crosses a link at once. An attempt to connect has no bytes. */
+export interface Traffic {
+  readonly connection: Connection;
+  /** It goes to the server. */
+  readonly isRequest: boolean;
+  readonly bytes: number;
+}
+
+/** True for traffic that is lost, as by a firewall or a wrong MTU. */
+export type Filter = (traffic: Traffic) => boolean;
+
 /** Message latencies. */
 export interface Delays {
   /** The range of normal latencies. */
@@ -29,6 +54,8 @@ export class Link {
   readonly #delays: Delays;
   readonly #random: SeededRandom;
   readonly #waiting = new Set<LinkWaiter>();
+  /** Each with the connections of which it has dropped something. */
+  readonly #filters = new Map<Filter, WeakSet<Connection>>();
   #cuts = 0;
 
   constructor(random: SeededRandom, delays: Delays) {
@@ -38,6 +65,28 @@ export class Link {
 
   get isCut(): boolean {
     return this.#cuts > 0;
+  }
+
+  /** TCP delivers in order, so what a filter drops holds up all that follows on its connection. */
+  holds(traffic: Traffic): boolean {
+    for (const [drops, jammed] of this.#filters) {
+      if (drops(traffic)) jammed.add(traffic.connection);
+      if (jammed.has(traffic.connection)) return true;
+    }
+    return this.isCut;
+  }
+
+  /** Returns the filter's remover. */
+  filter(drops: Filter): () => void {
+    this.#filters.set(drops, new WeakSet());
+    return () => {
+      this.#filters.delete(drops);
+      this.#wake();
+    };
+  }
+
+  sendUs(bytes: number): number {
+    return Math.floor((1e6 * bytes) / this.bytesPerSecond);
   }
 
   drawDelayUs(): number {
@@ -58,14 +107,18 @@ export class Link {
 
   restore(): void {
     this.#cuts--;
-    if (this.#cuts > 0) return;
+    this.#wake();
+  }
+
+  /** Calls the waiter's `onLinkRestored` once the link is restored, or a filter is removed. */
+  wait(waiter: LinkWaiter): void {
+    this.#waiting.add(waiter);
+  }
+
+  #wake(): void {
+    if (this.isCut) return;
     const waiting = [...this.#waiting];
     this.#waiting.clear();
     for (const waiter of waiting) waiter.onLinkRestored();
-  }
-
-  /** Calls the waiter's `onLinkRestored` once the link is restored. */
-  wait(waiter: LinkWaiter): void {
-    this.#waiting.add(waiter);
   }
 }

@@ -15,6 +15,7 @@ import {
 } from '../../../rpc/transport.js';
 import { UnaryCallListener } from '../../../rpc/unary.js';
 import type { SimProcess } from '../time/sim-process.js';
+import { Connection } from './link.js';
 import type { SimNetwork } from './sim-network.js';
 import { SimStream } from './sim-stream.js';
 
@@ -26,6 +27,7 @@ export class SimChannel implements RpcChannel {
   readonly #network: SimNetwork;
   readonly #streams: StreamSet;
   readonly #onDone: (() => void)[] = [];
+  #connection: Connection | undefined;
   #isUsed = false;
   #isClosed = false;
   #isDone = false;
@@ -49,7 +51,11 @@ export class SimChannel implements RpcChannel {
     const { limits } = this.#options;
     const peer = { remoteAddress: `${this.#process.host}:0`, ...NO_CERTIFICATE };
     const address = this.#network.resolve(this.#process.host, this.target);
+    if (this.#connection?.isLost !== false) {
+      this.#connection = new Connection(address, this.#network.loop.nowUs);
+    }
     const stream = new SimStream({
+      connection: this.#connection,
       loop: this.#network.loop,
       client: this.#process,
       links: this.#network.linksOf(this.#process.host, address),
@@ -102,6 +108,7 @@ export class SimChannel implements RpcChannel {
   }
 
   #refuse(stream: SimStream, reason: string): void {
+    stream.connection.isLost = true;
     const status = {
       ...local(StatusCode.UNAVAILABLE, `${this.target}: ${reason}`),
       cause: new Error(reason),

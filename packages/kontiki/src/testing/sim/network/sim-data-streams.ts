@@ -3,7 +3,7 @@ import { type MemoryRoute, MemoryStreamNetwork } from '../../../rpc/datastream/m
 import type { DataStreamTransport, PacketConnection } from '../../../rpc/datastream/types.js';
 import type { EventLoop } from '../time/event-loop.js';
 import type { SimProcess } from '../time/sim-process.js';
-import type { Link } from './link.js';
+import { Connection, type Link } from './link.js';
 
 type Ends = readonly [client: SimProcess, server: SimProcess | undefined];
 
@@ -25,9 +25,7 @@ export class SimDataStreams {
   }
 
   transport(process: SimProcess): DataStreamTransport {
-    const inner = this.#memory.transport(process, (address) =>
-      this.#routeOf(process, this.#listeners.get(address) ?? process),
-    );
+    const inner = this.#memory.transport(process, (address) => this.#routeOf(process, address));
     return {
       connect: (options, listener) => {
         const connection = inner.connect(options, {
@@ -64,15 +62,18 @@ export class SimDataStreams {
   }
 
   /** A link that is cut delays packets, as it does those of TCP. */
-  #routeOf(client: SimProcess, server: SimProcess): MemoryRoute {
+  #routeOf(client: SimProcess, address: string): MemoryRoute {
+    const server = this.#listeners.get(address) ?? client;
+    const connection = new Connection(address, this.#loop.nowUs);
     return {
       isCut: () => false,
-      carry: (direction, arrive) => {
-        const [from, to] = direction === 'request' ? [client, server] : [server, client];
+      carry: (direction, arrive, bytes) => {
+        const isRequest = direction === 'request';
+        const [from, to] = isRequest ? [client, server] : [server, client];
         const link = this.#link(from.host, to.host);
         const proceed = (): void => {
-          if (link.isCut) link.wait({ onLinkRestored: proceed });
-          else this.#loop.after(link.drawDelayUs(), 'message', to, arrive);
+          if (link.holds({ connection, isRequest, bytes })) link.wait({ onLinkRestored: proceed });
+          else this.#loop.after(link.drawDelayUs() + link.sendUs(bytes), 'message', to, arrive);
         };
         proceed();
       },

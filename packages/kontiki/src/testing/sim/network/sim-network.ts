@@ -134,7 +134,7 @@ export class SimNetwork {
     stream.ends.client.whenOver(() => timer.cancel());
     const arrive = (): void => {
       if (isOver || stream.isClientOver) return;
-      if (there.isCut) {
+      if (there.holds({ connection: stream.connection, isRequest: true, bytes: 0 })) {
         there.wait({
           onLinkRestored: () => this.loop.after(there.drawDelayUs(), 'turn', undefined, arrive),
         });

@@ -1,7 +1,7 @@
 import type { PipeItem } from '../../../rpc/memory/pipe.js';
 import type { EventLoop } from '../time/event-loop.js';
 import type { SimProcess } from '../time/sim-process.js';
-import type { Link, LinkWaiter } from './link.js';
+import type { Connection, Link, LinkWaiter } from './link.js';
 
 interface InFlight {
   readonly sentUs: number;
@@ -13,6 +13,8 @@ interface InFlight {
 export interface SimPipeOptions {
   readonly loop: EventLoop;
   readonly link: Link;
+  readonly connection: Connection;
+  readonly isRequest: boolean;
   readonly from: SimProcess | undefined;
   readonly to: SimProcess | undefined;
   /** The high-water mark: `push` returns false when more bytes than this are in flight. */
@@ -21,6 +23,9 @@ export interface SimPipeOptions {
   /** Called when there is capacity again after `push` returned false. */
   readonly onDrain: () => void;
 }
+
+const sizeOf = (item: PipeItem | undefined): number =>
+  item?.kind === 'message' ? item.bytes.length : 0;
 
 /** One direction of a stream: messages arrive in order, each as an event of its receiver. */
 export class SimPipe implements LinkWaiter {
@@ -51,8 +56,7 @@ export class SimPipe implements LinkWaiter {
     if (this.#isStopped || this.#isSealed || this.from?.isEnded === true) return true;
     const { loop, link, markBytes } = this.#options;
     const lastUs = this.#queue.at(-1)?.atUs ?? 0;
-    const sendUs = item.kind === 'message' ? (1e6 * item.bytes.length) / link.bytesPerSecond : 0;
-    const atUs = Math.max(lastUs, loop.nowUs + link.drawDelayUs()) + Math.floor(sendUs);
+    const atUs = Math.max(lastUs, loop.nowUs + link.drawDelayUs()) + link.sendUs(sizeOf(item));
     this.#queue.push({ sentUs: loop.nowUs, atUs, item });
     if (item.kind === 'message') this.#bufferedBytes += item.bytes.length;
     this.#arm();
@@ -103,11 +107,13 @@ export class SimPipe implements LinkWaiter {
   }
 
   #deliver(): void {
-    const { link, markBytes, onItem, onDrain, loop } = this.#options;
+    const { link, connection, isRequest, markBytes, onItem, onDrain, loop } = this.#options;
     this.#isArmed = false;
     const isStill = this.#isPaused || this.#isStopped;
-    if (!isStill && link.isCut) link.wait(this);
-    const next = isStill || link.isCut ? undefined : this.#queue.shift();
+    const bytes = sizeOf(this.#queue[0]?.item);
+    const isHeld = !isStill && link.holds({ connection, isRequest, bytes });
+    if (isHeld) link.wait(this);
+    const next = isStill || isHeld ? undefined : this.#queue.shift();
     if (next === undefined) {
       loop.disregard();
       return;

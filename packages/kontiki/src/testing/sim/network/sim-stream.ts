@@ -16,7 +16,7 @@ import {
 } from '../../../rpc/transport.js';
 import type { EventLoop } from '../time/event-loop.js';
 import type { SimProcess } from '../time/sim-process.js';
-import type { Link } from './link.js';
+import type { Connection, Link } from './link.js';
 import { SimPipe } from './sim-pipe.js';
 import { ClientEnd, ServerEnd } from './stream-ends.js';
 
@@ -49,6 +49,7 @@ export interface SimStreamOptions {
   readonly client: SimProcess;
   /** From the client's machine to the server's, and back. */
   readonly links: readonly [Link, Link];
+  readonly connection: Connection;
   readonly limits: TransportLimits;
   readonly listener: StreamListener;
   readonly call: CallOptions;
@@ -90,7 +91,7 @@ export class SimStream {
 
   constructor(options: SimStreamOptions) {
     this.#options = options;
-    const { loop, client, limits, links } = options;
+    const { loop, client, limits, links, connection } = options;
     this.clientProcess = client;
     this.#serverLimits = limits;
     this.#clientListener = options.listener;
@@ -99,6 +100,8 @@ export class SimStream {
       loop,
       markBytes,
       link: links[0],
+      connection,
+      isRequest: true,
       from: client,
       to: undefined,
       onItem: (item, sentUs) => {
@@ -111,6 +114,8 @@ export class SimStream {
       loop,
       markBytes,
       link: links[1],
+      connection,
+      isRequest: false,
       from: undefined,
       to: client,
       onItem: (item, sentUs) => {
@@ -134,6 +139,10 @@ export class SimStream {
 
   get path(): string {
     return this.#options.path;
+  }
+
+  get connection(): Connection {
+    return this.#options.connection;
   }
 
   get isClientOver(): boolean {
@@ -199,6 +208,7 @@ export class SimStream {
    * flight may arrive until then; later ones do not.
    */
   lose(clientUs: number | undefined, serverUs: number | undefined, reason: string): void {
+    this.connection.isLost = true;
     this.#toServer.seal();
     this.#toClient.seal();
     const status = { ...local(StatusCode.UNAVAILABLE, reason), cause: new Error(reason) };
