@@ -149,6 +149,10 @@ const BENCHMARKS: Readonly<Record<string, Entry>> = {
     help: 'the SCM with simulated datanodes: scale [--nodes N] [--replicas N]',
     run: (args) => runStoreProgram('scale/main.js', args),
   },
+  network: {
+    help: 'object store: faults and delay between hosts; `network --help` lists its options',
+    run: (args) => runStoreProgram('hosts/main.js', args),
+  },
   aged: {
     help: 'object store: the costs of a large store; `aged --help` lists its options',
     run: async (args) => {

@@ -6,7 +6,9 @@ import {
   CreateMultipartUploadCommand,
   DeleteObjectCommand,
   GetObjectCommand,
+  HeadObjectCommand,
   ListMultipartUploadsCommand,
+  ListObjectsV2Command,
   PutObjectCommand,
   S3Client,
   UploadPartCommand,
@@ -62,11 +64,11 @@ export class Gateway implements Endpoint {
   readonly node: number;
   readonly #s3: S3Client;
 
-  constructor(node: number, port: number, { id, secret }: Credentials) {
+  constructor(node: number, port: number, { id, secret }: Credentials, ip = '127.0.0.1') {
     this.name = `gateway ${node + 1}`;
     this.node = node;
     this.#s3 = new S3Client({
-      endpoint: `http://127.0.0.1:${port}`,
+      endpoint: `http://${ip}:${port}`,
       region: 'us-east-1',
       forcePathStyle: true,
       credentials: { accessKeyId: id, secretAccessKey: secret },
@@ -117,6 +119,14 @@ export class Gateway implements Endpoint {
 
   async delete(Key: string): Promise<void> {
     await this.#s3.send(new DeleteObjectCommand({ Bucket: BUCKET, Key }), bound());
+  }
+
+  async head(Key: string): Promise<void> {
+    await this.#s3.send(new HeadObjectCommand({ Bucket: BUCKET, Key }), bound());
+  }
+
+  async list(Prefix: string): Promise<void> {
+    await this.#s3.send(new ListObjectsV2Command({ Bucket: BUCKET, Prefix }), bound());
   }
 
   /** Sends all of a body but its last byte, and drops the connection when `signal` aborts. */
