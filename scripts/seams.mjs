@@ -38,6 +38,7 @@ const EXEMPT = [
   /^db\/(storage|engine\/(?!types).*)\.ts$/,
   /^db\/host\/(host-main|launcher|launcher-main|machine-hosts|spawn)\.ts$/,
   /^s3\/admin\/argon2\.ts$/,
+  /^site\/targets\/s3-connection\.ts$/,
 ];
 
 /** The public entry points, which pass the real thing on. */

@@ -62,6 +62,16 @@ const CLIENTS = {
     helpers: [{ conda: ['kubernetes-server=1.34', 'etcd'] }],
     test: 'kubernetes',
   },
+  'site-targets': {
+    ...MINIO,
+    helpers: [{ conda: ['seaweedfs=4.18'] }, { conda: ['garage=2.2.0'] }],
+    test: '../../../site/test/real-targets',
+  },
+  'site-fire': {
+    pip: ['barman==3.19.1', 'psycopg2-binary==2.9.11', 'boto3==1.45.8', 'botocore==1.45.8'],
+    helpers: [{ conda: ['restic=0.18.1'] }, { conda: ['postgresql=17'] }],
+    test: '../../../site/test/fire',
+  },
   'from-minio': {
     ...MC,
     helpers: [MINIO],

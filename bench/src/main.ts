@@ -145,6 +145,10 @@ const BENCHMARKS: Readonly<Record<string, Entry>> = {
     help: 'object store: the cost of bucket snapshots: snapshots [--keys N]',
     run: (args) => runStoreProgram('scale/snapshots.js', args),
   },
+  site: {
+    help: 'object store: the cost of a copy at another site: site [--objects N]',
+    run: (args) => runStoreProgram('scale/site.js', args),
+  },
   scale: {
     help: 'the SCM with simulated datanodes: scale [--nodes N] [--replicas N]',
     run: (args) => runStoreProgram('scale/main.js', args),

@@ -70,6 +70,13 @@ groups:
         annotations:
           summary: The metadata has not been backed up for six hours.
           next: Run `kontiki-objectstore backup`, which says why it fails.
+      - alert: ObjectStoreCopyIsBehind
+        expr: max(objectstore_cluster_site_wait_seconds{job="objectstore"}) > 3600
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The copy at another site, or this standby, has lacked a change for an hour.
+          next: Run `kontiki-objectstore status`, which says up to when it is complete, and why.
       - alert: ObjectStoreCorruption
         expr: increase(objectstore_datanode_corruptions_total{job="objectstore"}[1h]) > 0
         labels: { severity: warning }

@@ -50,7 +50,7 @@ export const STORE_TIERS = [
   ['mirror'],
   ['datanode', 'scm', 'om'],
   ['client'],
-  ['ozone', 's3', 'console'],
+  ['ozone', 's3', 'console', 'site'],
   ['minio'],
   ['node'],
   ['testing'],

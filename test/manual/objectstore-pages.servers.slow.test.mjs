@@ -16,6 +16,10 @@ for (const page of [
   'objectstore/testing.md',
   'objectstore/client.md',
   'objectstore/mc-admin.md',
+  'objectstore/keep-a-copy.md',
+  'objectstore/after-a-fire.md',
+  'objectstore/go-back-in-time.md',
+  'objectstore/standby.md',
 ]) {
   test(`${page} does what it says, typed by a reader`, (t) => followPage(t, page));
 }

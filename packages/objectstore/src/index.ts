@@ -13,6 +13,14 @@ export { type AccessKeyInfo, type AccessKeyOptions, ClusterAdmin } from './clien
 export type { AuditReport, AuditSearchOptions } from './client/admin/audit.js';
 export type { DiskBackupReport } from './client/admin/backup.js';
 export type { NodeScrub, ScrubOptions, ScrubReport } from './client/admin/scrub.js';
+export {
+  type FollowSiteOptions,
+  type PromoteOptions,
+  type SetSiteOptions,
+  SiteCopy,
+  type SyncSiteOptions,
+  type WaitForSiteOptions,
+} from './client/admin/site.js';
 export type { ByteSource } from './client/data/data-access.js';
 export type { FsckOptions, FsckProblem, FsckReport } from './client/fsck/fsck.js';
 export type { LostKey } from './client/fsck/lost-keys.js';
@@ -132,5 +140,14 @@ export type {
   PipelineStatus,
   StorageStatus,
 } from './rpc/api/scm-api.js';
+export type {
+  FollowChoice,
+  LackingObjects,
+  Promotion,
+  SiteAccess,
+  SiteSettings,
+  SiteStatus,
+  SiteVerification,
+} from './rpc/api/site-api.js';
 export type { S3Settings } from './s3/index.js';
 export type { ScmSettings } from './scm/index.js';

@@ -6,6 +6,7 @@ const PARTS = [
   ['Stored data', 'model/finding-codes/data.ts'],
   ['Datanodes and their disks', 'model/finding-codes/node.ts'],
   ['Metadata, members and clocks', 'model/finding-codes/service.ts'],
+  ['The copy at another site', 'model/finding-codes/site.ts'],
 ];
 
 export const FINDING_MODULES = PARTS.map(([, path]) => path);
@@ -36,6 +37,8 @@ const GUIDES = {
   events: '[Events](events.md)',
   'audit-log': '[The audit log](audit-log.md)',
   'single-sign-on': '[Single sign-on](single-sign-on.md)',
+  site: '[The copy at another site](site.md)',
+  standby: '[A standby](standby.md)',
   'import-minio': "[Importing MinIO's drives](import-minio.md)",
 };
 

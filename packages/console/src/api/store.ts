@@ -136,6 +136,19 @@ export interface StoreStatus {
   readonly isFrozen?: boolean;
   /** When the latest backup of the metadata on the disks of a running node was made. */
   readonly backupMs?: number;
+  /** The copy at another site. Absent if the store neither keeps nor follows one. */
+  readonly site?: {
+    readonly role: 'primary' | 'retired' | 'standby';
+    readonly url: string;
+    /** The copy, or the standby, has every write from before this time. */
+    readonly completeMs: number | null;
+    /** About what a base has yet to examine or send. */
+    readonly leftBytes: number | null;
+    /** Why the last round has failed. */
+    readonly failure: string | null;
+    /** When the files of the copy were last verified. */
+    readonly verifiedMs: number | null;
+  };
   readonly webhooks?: readonly WebhookStatus[];
   readonly tasks?: readonly TaskStatus[];
 }

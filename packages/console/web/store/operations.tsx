@@ -57,7 +57,26 @@ function balancerNote({ state, moves, movingBytes, spreadPercent }: BalancerStat
   return `${plural(moves, 'move')}, ${bytes(movingBytes)}; ${spread}`;
 }
 
-function Summary({ report: { isFrozen, backupMs, storage } }: { report: StoreReport }) {
+function SiteStat({ site }: { site: NonNullable<StoreReport['site']> }) {
+  const { role, url, completeMs, leftBytes, failure, verifiedMs } = site;
+  const notes = [
+    url,
+    leftBytes ? `about ${bytes(leftBytes)} left` : null,
+    failure === null ? null : 'the last round has failed',
+    verifiedMs === null ? null : `verified ${date(verifiedMs)}`,
+  ];
+  return (
+    <Stat
+      label={role === 'standby' ? 'Standby complete up to' : 'Copy complete up to'}
+      value={date(completeMs)}
+      tone={failure !== null || completeMs === null ? 'warning' : undefined}
+    >
+      {notes.filter((note) => note !== null).join('; ')}
+    </Stat>
+  );
+}
+
+function Summary({ report: { isFrozen, backupMs, storage, site } }: { report: StoreReport }) {
   const balancer = storage?.balancer;
   const times = storage?.nodes.map((node) => node.scrub?.verifiedSinceMs ?? null) ?? [];
   const known = times.filter((time) => time !== null);
@@ -75,6 +94,7 @@ function Summary({ report: { isFrozen, backupMs, storage } }: { report: StoreRep
       <Stat label="Last backup" value={date(backupMs)}>
         {backupMs === undefined ? 'none is known' : "of the metadata, on the store's disks"}
       </Stat>
+      {site && <SiteStat site={site} />}
       <Stat label="All blocks verified since" value={date(verifiedMs)}>
         {verifiedMs === null ? 'not known of every datanode' : 'by a scrub, or when written'}
       </Stat>

@@ -34,7 +34,9 @@ import type { DiskReport } from '../rpc/api/heartbeat-api.js';
 import type { RoleName } from '../rpc/api/node-api.js';
 import type { Written } from '../rpc/api/om-api.js';
 import type { WaitingEvent, WebhookStatus } from '../rpc/api/protection-api.js';
+import type { Promotion, SiteStatus } from '../rpc/api/site-api.js';
 import type { ProviderStatus, TokenReport } from '../rpc/om/sign-ins.js';
+import type { CopyReport, DamagedPoint } from '../site/offline/verify.js';
 
 export interface CommandError {
   /** Such as `KONTIKI_STORE_NO_SUCH_KEY`, or the system's, such as `ENOSPC`. */
@@ -65,6 +67,19 @@ interface OfNode {
 interface Confirmed {
   /** False if nothing was changed, because `--yes` was not given. */
   readonly isDone: boolean;
+}
+
+interface SavedObjects {
+  /** The history of the point that was read. */
+  readonly history: string;
+  /** The time of that point. */
+  readonly atMs: number;
+  /** How many files were written. */
+  readonly objects: number;
+  /** The size of those files. */
+  readonly bytes: number;
+  /** How many objects could not be written. */
+  readonly failures: number;
 }
 
 interface ChosenPolicy {
@@ -296,6 +311,29 @@ export interface JsonOutputs {
     readonly clusterId: string;
     readonly createdMs: number;
   };
+  /** The state of the copy, or of the standby, when the command ends. */
+  'site set, site sync, site follow': SiteStatus;
+  /** The store keeps no copy any more. */
+  'site remove': { readonly isRemoved: true };
+  /** The state in which the store begins to take writes. */
+  'site promote': Promotion;
+  /** One line for each history that has points, oldest first. */
+  'site points': {
+    /** The name of the history. */
+    readonly history: string;
+    /** An `abandoned` history keeps its last point until `--drop`. An `ended` one expires. */
+    readonly state: 'latest' | 'abandoned' | 'ended';
+    /** The time of each point, oldest first. */
+    readonly timesMs: readonly number[];
+  };
+  /** The history that the command would drop, or with `--yes` has dropped. */
+  'site points --drop': { readonly history: string } & Confirmed;
+  /** One line for each damaged point, and then the line `verified`. */
+  'site verify': { readonly damaged: DamagedPoint } | { readonly verified: CopyReport };
+  /** One line for each object that has failed, and then the line `saved`. */
+  'site get':
+    | { readonly key: string; readonly error: CommandError }
+    | { readonly saved: SavedObjects };
   /** What the command would change, or with `--yes` has changed. */
   'restore, recover': RestorePlan & Confirmed;
   /** The drives that the command would give up, or with `--yes` has given up. */

@@ -21,6 +21,7 @@ import { addStartCommand } from './node/start-command.js';
 import { addObjectCommands } from './objects/object-commands.js';
 import { addSnapshotCommands } from './objects/snapshot-commands.js';
 import { failureOf, printJson } from './output.js';
+import { addSiteCommands } from './site/site-commands.js';
 
 export function createProgram(): Command {
   const manifest = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
@@ -39,6 +40,7 @@ export function createProgram(): Command {
   addFsckCommand(program);
   addFreezeCommands(program);
   addBackupCommand(program);
+  addSiteCommands(program);
   addRestoreCommands(program);
   addImportCommand(program);
   addKeyCommands(program);

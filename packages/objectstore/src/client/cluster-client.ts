@@ -6,6 +6,7 @@ import { type ClusterDescription, describeNode } from '../rpc/api/node-api.js';
 import type { OmApi, OmClock } from '../rpc/api/om-api.js';
 import type { OmDelivery, OmKeys } from '../rpc/api/protection-api.js';
 import type { ScmApi } from '../rpc/api/scm-api.js';
+import type { OmSite } from '../rpc/api/site-api.js';
 import type { Connections } from '../rpc/control/connections.js';
 import { LeaderClient } from '../rpc/control/leader-client.js';
 import { type BlockClientOptions, createBlockClient } from '../rpc/datanode/index.js';
@@ -44,7 +45,7 @@ export class ClusterClient {
   readonly clusterId: string;
   readonly runtime: StoreRuntime;
   readonly connections: Pick<Connections, 'send'>;
-  readonly om: LeaderClient<OmApi & OmClock & OmKeys & OmDelivery & OmSignIn & GroupApi>;
+  readonly om: LeaderClient<OmApi & OmClock & OmKeys & OmDelivery & OmSignIn & OmSite & GroupApi>;
   readonly scm: LeaderClient<ScmApi & GroupApi>;
   readonly blocks: ReturnType<typeof createBlockClient>;
   readonly data: DataAccess;

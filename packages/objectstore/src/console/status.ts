@@ -17,6 +17,7 @@ import { type Finding, finding } from '../model/findings.js';
 import { policyOf } from '../model/redundancy.js';
 import type { GroupMembers } from '../rpc/api/group-api.js';
 import type { ContainerStatus, NodeStatus, StorageStatus } from '../rpc/api/scm-api.js';
+import type { SiteStatus } from '../rpc/api/site-api.js';
 
 const MAX_UNHEALTHY = 50;
 const TIMEOUT_MS = 6000;
@@ -56,6 +57,7 @@ export async function statusOf(cluster: ClusterClient): Promise<StoreStatus> {
     // Either service may be frozen alone, after a freeze that was interrupted.
     ...((isFrozen || (om && storage)) && { isFrozen }),
     ...(backupMs !== undefined && { backupMs }),
+    ...(status.site && { site: siteOf(status.site) }),
     tasks: (status.nodes ?? []).flatMap(({ address: node, tasks = [] }) =>
       tasks.map((task) => ({ node, completedMs: null, ...task })),
     ),
@@ -67,6 +69,11 @@ export async function statusOf(cluster: ClusterClient): Promise<StoreStatus> {
       oldestMs,
     })),
   };
+}
+
+function siteOf(site: SiteStatus): NonNullable<StoreStatus['site']> {
+  const { role, url, completeMs = null, leftBytes = null, failure = null, verification } = site;
+  return { role, url, completeMs, leftBytes, failure, verifiedMs: verification?.timeMs ?? null };
 }
 
 /** What the nodes say of themselves, by id. */

@@ -33,7 +33,11 @@ export interface Command<Args, Result, Prepared = undefined> {
     context: CommandContext<Prepared>,
   ): Result | Promise<Result>;
   /** Runs after `apply` threw a StoreError, in a transaction that is kept. */
-  onRefusal?(tx: Transaction, args: Args, context: CommandContext<Prepared>): void | Promise<void>;
+  onRefusal?(
+    tx: Transaction & Savepoints,
+    args: Args,
+    context: CommandContext<Prepared>,
+  ): void | Promise<void>;
 }
 
 export interface Query<Args, Result> {

@@ -2,11 +2,17 @@ import { DATA_FINDINGS } from './finding-codes/data.js';
 import type { FindingFields } from './finding-codes/entry.js';
 import { NODE_FINDINGS } from './finding-codes/node.js';
 import { SERVICE_FINDINGS } from './finding-codes/service.js';
+import { SITE_FINDINGS } from './finding-codes/site.js';
 
 export type { FindingFields };
 
 /** The catalogue of all findings. A released code keeps its meaning and its fields. */
-export const FINDINGS = { ...DATA_FINDINGS, ...NODE_FINDINGS, ...SERVICE_FINDINGS };
+export const FINDINGS = {
+  ...DATA_FINDINGS,
+  ...NODE_FINDINGS,
+  ...SERVICE_FINDINGS,
+  ...SITE_FINDINGS,
+};
 
 export type FindingCode = keyof typeof FINDINGS;
 

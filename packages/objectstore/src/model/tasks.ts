@@ -9,7 +9,8 @@ export type TaskName =
   | 'lifecycle'
   | 'metadata-scrub'
   | 'rebuild'
-  | 'scrub';
+  | 'scrub'
+  | 'site';
 
 /** One kind of background work that has run since its node started. */
 export interface TaskStatus {

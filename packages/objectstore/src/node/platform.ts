@@ -14,6 +14,7 @@ import type { PostJson, ProviderIo } from '../om/index.js';
 import { machineFileSystem, type StoreFileSystem } from '../rpc/file-system.js';
 import type { StoreRuntime } from '../rpc/transport.js';
 import type { S3Platform } from '../s3/index.js';
+import { type OpenTarget, targetOpener } from '../site/targets/open-target.js';
 import { machineThreads } from './gateway/machine-threads.js';
 import type { ThreadPlatform } from './gateway/platform.js';
 import { Outgoing, type OutgoingOptions } from './outgoing/outgoing.js';
@@ -39,6 +40,8 @@ export interface Platform extends EngineChoice, EnginePlatform {
   /** Sends an event to a webhook. */
   readonly postJson?: PostJson;
   readonly providerIo?: ProviderIo;
+  /** Opens the target of a copy at another site. Without it, there can be no copy. */
+  readonly openTarget?: OpenTarget;
   /** Whether a host name or an IP address leads to this machine. */
   isOwnHost(host: string): Promise<boolean>;
   /** Rejects if a new node must not write into one of these. */
@@ -95,6 +98,7 @@ export function machinePlatform(forOutgoing?: OutgoingOptions): Platform {
     tryPort,
     reachPort,
     outgoing,
+    openTarget: targetOpener(fileSystem, outgoing),
     postJson: (request, signal) => postJson(outgoing, request, signal),
     providerIo: providerIoOf(outgoing),
     threads: machineThreads,

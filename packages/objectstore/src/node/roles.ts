@@ -16,6 +16,7 @@ import { DAY_MS } from '../model/lifecycle.js';
 import { parseMasterKeys } from '../model/master-keys.js';
 import { DEFAULT_OM_SETTINGS, startOm } from '../om/index.js';
 import { omSettings } from '../om/settings.js';
+import type { SiteService } from '../om/site/host.js';
 import type { ClusterDescription } from '../rpc/api/node-api.js';
 import type { Connections } from '../rpc/control/connections.js';
 import type { ControlHandler } from '../rpc/control/control-protocol.js';
@@ -25,6 +26,7 @@ import type { StoreRuntime } from '../rpc/transport.js';
 import { checkS3Options, s3SettingsOf } from '../s3/index.js';
 import { DEFAULT_SCM_SETTINGS, startScm } from '../scm/index.js';
 import { resolveSettings as scmSettings } from '../scm/settings.js';
+import { siteService } from '../site/index.js';
 import type { AuditLog } from './audit/audit-log.js';
 import { masterKeysOf } from './config/master-keys.js';
 import type { NodeOptions } from './config/options.js';
@@ -100,6 +102,7 @@ export async function startOmRole(environment: RoleEnvironment): Promise<Service
       isMasterKeyLost: options.masterKeyLost,
       scm: client.scm,
       access: client,
+      site: siteServiceOf(environment),
       settings,
       postJson,
       providerIo,
@@ -112,6 +115,29 @@ export async function startOmRole(environment: RoleEnvironment): Promise<Service
       },
     }),
   );
+}
+
+/** A member that hangs fails the probe of a target after this long. */
+const PROBE_TIMEOUT_MS = 30_000;
+
+function siteServiceOf(environment: RoleEnvironment): SiteService | undefined {
+  const { options, platform, directory, client, connections, runtime, signal } = environment;
+  const { openTarget } = platform;
+  if (openTarget === undefined) return undefined;
+  const call = { clusterId: client.clusterId, service: 'om', requestId: '-' } as const;
+  return siteService({
+    runtime,
+    signal,
+    logger: withPrefix(environment.logger, 'site'),
+    data: client.data,
+    task: environment.scheduler.task('site'),
+    openTarget,
+    ownFolders: [directory.path, ...(options.disks ?? [])].map((path) => resolve(path)),
+    async probeMember({ address }, access, file) {
+      const request = { ...call, method: 'probeSite', args: { access, file } };
+      await connections.send(address, request, PROBE_TIMEOUT_MS, signal);
+    },
+  });
 }
 
 export async function startDatanodeRole(environment: RoleEnvironment): Promise<DatanodeRole> {

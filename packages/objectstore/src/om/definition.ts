@@ -40,8 +40,11 @@ import { snapshotCommands, snapshotQueries } from './methods/snapshots.js';
 import { syncCommands } from './methods/synced-files.js';
 import { volumeCommands, volumeQueries } from './methods/volumes.js';
 import { type OmSettings, omSettings } from './settings.js';
+import { type SiteCommands, siteCommands } from './site/commands.js';
+import { guardCommands, guardQueries } from './site/guard.js';
 import { Keyring } from './state/keyring.js';
 import type { ClockNote } from './state/locks.js';
+import * as siteTables from './state/site-tables.js';
 import * as snapshotTables from './state/snapshot-tables.js';
 import * as tables from './state/tables.js';
 
@@ -60,6 +63,14 @@ export interface OmDefinitionOptions {
 /** The OM's state machine, with its internal commands. */
 export function omDefinition(
   options: OmDefinitionOptions,
+): ServiceDefinition<OmCommands & InternalCommands & SiteCommands, OmQueries> {
+  const plain = plainDefinition(options);
+  const commands = { ...guardCommands(plain.commands), ...siteCommands };
+  return { ...plain, commands, queries: guardQueries(plain.queries) };
+}
+
+function plainDefinition(
+  options: OmDefinitionOptions,
 ): ServiceDefinition<OmCommands & InternalCommands, OmQueries> {
   const { scm, runtime = nodeRuntime() } = options;
   const { keyring = new Keyring([], runtime.random), isTimeInDoubt } = options;
@@ -68,7 +79,7 @@ export function omDefinition(
   return {
     name: 'om',
     formatVersion: tables.FORMAT_VERSION,
-    resident: residentTablesOf(tables, snapshotTables),
+    resident: residentTablesOf(tables, snapshotTables, siteTables),
     commands: {
       ...volumeCommands,
       ...bucketCommands,

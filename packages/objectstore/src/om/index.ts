@@ -27,6 +27,8 @@ import { OM_METRICS, observeOm } from './metrics.js';
 import { type OmSettings, omSettings } from './settings.js';
 import type { ProviderIo } from './sign-in/provider-io.js';
 import { SIGN_IN_METHODS } from './sign-in/sign-in-calls.js';
+import { type SiteCommands, siteCommands } from './site/commands.js';
+import type { SiteService } from './site/host.js';
 import { Keyring, storeKeysOf } from './state/keyring.js';
 
 export { type OmDefinitionOptions, omDefinition } from './definition.js';
@@ -52,6 +54,8 @@ export interface OmContext extends ServiceContext {
   readonly audit?: Audit | undefined;
   /** Reaches the datanodes. Without it, this member takes no inline bytes and recovers no lease. */
   readonly access?: BlockAccess | undefined;
+  /** Without it, this member keeps no copy at another site. */
+  readonly site?: SiteService | undefined;
   /** Why this member confirms no such command of a client now. */
   refusalOfWrites?(isUpload: boolean): Error | undefined;
   /** Why this member begins no upload now. Those that have begun may still commit. */
@@ -61,11 +65,11 @@ export interface OmContext extends ServiceContext {
 /** The calls for which background work makes way, although they may move no block. */
 const OF_CLIENTS = /^(lookup|listDirectory|listVersions|(get|list|delete)Keys?)$/;
 
-type OmService = ReplicatedService<OmCommands & InternalCommands, OmQueries>;
+type OmService = ReplicatedService<OmCommands & InternalCommands & SiteCommands, OmQueries>;
 
 /**
  * Starts this node's member of the OM. It serves `OmApi`, `OmClock`, `OmKeys`, `OmDelivery`,
- * `OmSignIn` and `GroupApi`.
+ * `OmSignIn`, `OmSite` and `GroupApi`.
  */
 export async function startOm(context: OmContext): Promise<ServiceRole> {
   const { scm, runtime, node } = context;
@@ -105,6 +109,7 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
     if (request.method === 'describeMasterKeys') {
       return { ...masterKeysOf(context, service, keyring), lockedOut: lockedOut.describe() };
     }
+    if (request.method === 'probeSite' && context.site) return context.site.probe(request.args);
     if (leader === undefined || leader.hasEnded) throw service.notLeader();
     return await askLeader(leader, request, keyring, settings);
   }
@@ -140,7 +145,8 @@ function runCommand(
   const { method } = request;
   if (method === 'recoverLease') return recoverLease(request, service, files);
   if (method === 'createSnapshot' && isLeader) return createSnapshot(request, service, files);
-  if (Object.hasOwn(internalCommands, method)) throw unknownMethod('om', method);
+  const isInternal = Object.hasOwn(internalCommands, method) || Object.hasOwn(siteCommands, method);
+  if (isInternal) throw unknownMethod('om', method);
   return service.handle(request);
 }
 
@@ -160,7 +166,8 @@ async function askLeader(
   settings: OmSettings,
 ): Promise<unknown> {
   const { method, args } = request;
-  const { time, keys, events, signIns } = leader;
+  const { time, keys, events, signIns, site } = leader;
+  if (site && SITE_METHODS.includes(method)) return await site.handle(request);
   if (method === 'prepareEncryption') {
     await keys.prepare();
     return { keyNames: keyring.names };
@@ -222,7 +229,10 @@ function readKeys(
   return files.read(read, (request.args ?? {}) as ReadOptions);
 }
 
+const SITE_METHODS = ['describeSite', 'runSiteJob'];
 const WITHOUT_LOG = new Set([
+  'probeSite',
+  ...SITE_METHODS,
   'getTime',
   'acceptClock',
   'describeMasterKeys',

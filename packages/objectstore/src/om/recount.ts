@@ -12,7 +12,9 @@ import type { Database } from '../db/database.js';
 import { numberKey, numberOfKey } from '../db/keys.js';
 import type { Entry, Table } from '../db/types.js';
 import { crc32c } from '../model/crc.js';
+import { blocksIn } from './site/carried.js';
 import { addCount } from './state/counters.js';
+import { FETCHED, STAGED } from './state/site-tables.js';
 import { SAVED } from './state/snapshot-tables.js';
 import {
   BLOCKS,
@@ -56,6 +58,10 @@ async function forEachReference(om: Database, visit: Visit): Promise<void> {
   );
   await forEach(om, LIST_PAGES, ([key, blocks]) => {
     for (const block of blocks) visit(block, LIST_PAGES, key);
+  });
+  await forEach(om, FETCHED, ([key, block]) => visit(block, FETCHED, key));
+  await forEach(om, STAGED, ([key, { row }]) => {
+    for (const block of blocksIn(key, row)) visit(block, STAGED, key);
   });
 }
 

@@ -115,6 +115,10 @@ export function invalidArgument(name: string, message: string): S3Error {
   return new S3Error('InvalidArgument', message, { fields: { ArgumentName: name } });
 }
 
+/** What `notImplemented` says to a client that sets up replication. */
+export const REPLICATION =
+  'replication. `kontiki-objectstore site set` copies the whole store to another site';
+
 export function notImplemented(what: string): S3Error {
   return new S3Error('NotImplemented', `This store does not support ${what}.`);
 }

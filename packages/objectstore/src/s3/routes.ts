@@ -4,7 +4,7 @@ import { type Need, OPERATIONS } from '../model/access/operations.js';
 import { refuseBody } from './body/transfer.js';
 import type { BucketCall, Call } from './call.js';
 import { checkInputs } from './check-inputs.js';
-import { notImplemented, S3Error } from './errors.js';
+import { notImplemented, REPLICATION, S3Error } from './errors.js';
 import type { Reply } from './http/reply.js';
 import { checkKey, type S3Request, versionIdOf } from './http/request.js';
 import { INPUTS, type OperationName } from './inputs.js';
@@ -171,6 +171,7 @@ export function routeOf(request: S3Request): Route {
   const routes = key !== '' ? OBJECT_ROUTES : bucket === undefined ? SERVICE_ROUTES : BUCKET_ROUTES;
   const found = routes[subresource === undefined ? method : `${method} ${subresource}`];
   if (found === undefined) {
+    if (subresource === 'replication') throw notImplemented(REPLICATION);
     if (subresource !== undefined) throw notImplemented(`${method} with ?${subresource} here`);
     throw new S3Error('MethodNotAllowed', `${method} is not allowed on this resource.`);
   }

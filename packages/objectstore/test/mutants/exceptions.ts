@@ -9,11 +9,12 @@ import { PIECE_RECOVERY_EXCEPTIONS } from './rules/piece-recovery.js';
 import { READ_EXCEPTIONS } from './rules/reads.js';
 import { REBUILD_EXCEPTIONS } from './rules/rebuild.js';
 import { SALVAGE_EXCEPTIONS } from './rules/salvage.js';
+import { SITE_EXCEPTIONS } from './rules/site.js';
 import { THREAD_EXCEPTIONS } from './rules/threads.js';
 import { TRAILER_EXCEPTIONS } from './rules/trailers.js';
 
 /** A file below `src/`, and a part of a test's title. */
-export type NamedTest = readonly [source: string, title: string];
+export type NamedTest = readonly [source: string, title: string, sizes?: 'small pages'];
 
 export interface Exception {
   /** How the mutant's title begins, without its line number. */
@@ -290,6 +291,7 @@ const EXCEPTIONS = [
   ...DRAFT_EXCEPTIONS,
   ...HOST_EXCEPTIONS,
   ...SALVAGE_EXCEPTIONS,
+  ...SITE_EXCEPTIONS,
   ...ORPHAN_EXCEPTIONS,
   ...REBUILD_EXCEPTIONS,
   ...THREAD_EXCEPTIONS,

@@ -19,6 +19,7 @@ import { READ_ROWS } from './rules/reads.js';
 import { REBUILD_ROWS } from './rules/rebuild.js';
 import { SALVAGE_ROWS } from './rules/salvage.js';
 import { SCM_ROWS } from './rules/scm.js';
+import { SITE_ROWS } from './rules/site.js';
 import { THREAD_ROWS } from './rules/threads.js';
 import { TRAILER_ROWS } from './rules/trailers.js';
 
@@ -36,6 +37,7 @@ const ROWS: readonly Row[] = [
   ...THREAD_ROWS,
   ...HOST_ROWS,
   ...SALVAGE_ROWS,
+  ...SITE_ROWS,
   ...MIRROR_ROWS,
   ...CODING_ROWS,
   ...TRAILER_ROWS,

@@ -36,6 +36,10 @@ function withSwitches(source: string, mutants: readonly Mutant[]): string {
   return insertions.length === 0 ? text : `import * as $mutants from ${SWITCHES};\n${text}`;
 }
 
+/** The text that gives each `loopSize` its small value, if this is the source that has it. */
+export const smallPagesIn = (source: string): string | undefined =>
+  source === 'common/loop-size.ts' ? 'export const loopSize = (_size, small) => small;' : undefined;
+
 /** Takes the text of each file below `src/` from `textOf`. */
 export function rewriting(textOf: (source: string) => string): Plugin {
   const sources = fileURLToPath(SOURCES);
@@ -61,6 +65,7 @@ async function withProgram<Result>(
   code: string,
   mutants: readonly Mutant[],
   use: (file: string) => Result,
+  hasSmallPages = false,
 ): Promise<Awaited<Result>> {
   // Below the package, so that the program finds the package's dependencies.
   const cache = join(HOME, 'node_modules/.cache');
@@ -70,7 +75,11 @@ async function withProgram<Result>(
   try {
     await build({
       ...{ ...BUNDLING, stdin: { contents: code, resolveDir: HOME }, outfile },
-      plugins: [rewriting((source) => withSwitches(source, mutants))],
+      plugins: [
+        rewriting(
+          (source) => (hasSmallPages && smallPagesIn(source)) || withSwitches(source, mutants),
+        ),
+      ],
     });
     return await use(outfile);
   } finally {
@@ -89,16 +98,21 @@ export function loadProgram(mutants: readonly Mutant[]): Promise<typeof import('
 }
 
 /** Whether the tests of a file below `src/` whose titles contain `title` pass. */
-export function passes([source, title]: NamedTest, mutant?: Mutant): Promise<boolean> {
+export function passes([source, title, sizes]: NamedTest, mutant?: Mutant): Promise<boolean> {
   const code = `import { switches } from ${SWITCHES};
     import ${JSON.stringify(`./src/${source}`)};
     switches.active = 0;`;
-  return withProgram(code, mutant === undefined ? [] : [mutant], (file) => {
-    const options = { stdio: 'ignore', timeout: TEST_TIMEOUT_MS } as const;
-    const args = [`--test-name-pattern=${title}`, file];
-    const { status, error } = spawnSync(process.execPath, args, options);
-    // A busy machine causes a timeout too, which therefore proves nothing about the mutant.
-    if (error !== undefined) throw new Error(`"${title}" has no verdict`, { cause: error });
-    return status === 0;
-  });
+  return withProgram(
+    code,
+    mutant === undefined ? [] : [mutant],
+    (file) => {
+      const options = { stdio: 'ignore', timeout: TEST_TIMEOUT_MS } as const;
+      const args = [`--test-name-pattern=${title}`, file];
+      const { status, error } = spawnSync(process.execPath, args, options);
+      // A busy machine causes a timeout too, which therefore proves nothing about the mutant.
+      if (error !== undefined) throw new Error(`"${title}" has no verdict`, { cause: error });
+      return status === 0;
+    },
+    sizes === 'small pages',
+  );
 }

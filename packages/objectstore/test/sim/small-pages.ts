@@ -7,12 +7,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { readSource } from '../mutants/mutant.js';
-import { BUNDLING, HOME, rewriting } from '../mutants/program.js';
+import { BUNDLING, HOME, rewriting, smallPagesIn } from '../mutants/program.js';
 
-function withSmallPages(source: string): string {
-  if (source !== 'common/loop-size.ts') return readSource(source);
-  return 'export const loopSize = (_size, small) => small;';
-}
+const withSmallPages = (source: string): string => smallPagesIn(source) ?? readSource(source);
 
 /** Runs the command `sim` of that copy, and resolves to its exit status. */
 export async function runWithSmallPages(args: readonly string[]): Promise<number> {

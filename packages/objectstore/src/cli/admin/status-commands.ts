@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { ExitCode } from 'kontiki/cli';
 import type { ObjectStore } from '../../client/object-store.js';
+import { siteText } from '../../client/status/site-findings.js';
 import type { ClusterStatus } from '../../client/status/status.js';
 import { counted, durationText } from '../../model/text.js';
 import type { GroupMembers } from '../../rpc/api/group-api.js';
@@ -108,6 +109,7 @@ function printStatus(status: ClusterStatus): void {
   }
   const none = status.nodes?.length === 0 ? 'unknown' : 'none yet';
   printLine(`Last backup on the disks: ${backupMs ? new Date(backupMs).toISOString() : none}`);
+  if (status.site !== undefined) printLine(siteText(status.site));
   for (const line of placementLines(status)) printLine(line);
   const zoneOf = (id: string): string | undefined =>
     [...(storage?.nodes ?? []), ...(status.nodes ?? [])].find((one) => one.id === id)?.zone;

@@ -41,7 +41,7 @@ export const COMMAND_GROUPS: readonly HelpGroup[] = [
   },
   {
     title: 'Back up and recover',
-    names: ['backup', 'freeze', 'unfreeze', 'restore', 'recover', 'declare-lost'],
+    names: ['site', 'backup', 'freeze', 'unfreeze', 'restore', 'recover', 'declare-lost'],
     example: `${NAME} backup store.backup`,
   },
   {
@@ -51,6 +51,7 @@ export const COMMAND_GROUPS: readonly HelpGroup[] = [
   },
 ];
 
+const COPY = 'https://s3.example/vault --key-file copy.key';
 const DISKS = '--disk /mnt/a/store --disk /mnt/b/store';
 
 /** What follows the words of each command in its examples. */
@@ -115,6 +116,17 @@ const ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   redundancy: ['', 'rs-2-1', 'replicas --bucket hot'],
   replicas: ['3'],
   'accept-clock': [''],
+  'site set': [
+    `${COPY} --credentials-file target.txt --lock`,
+    '/mnt/usb/copy --key-file copy.key --keep 30d',
+  ],
+  'site sync': ['', '--hand-over'],
+  'site remove': [''],
+  'site points': ['/mnt/usb/copy --key-file copy.key'],
+  'site verify': ['/mnt/usb/copy --key-file copy.key --bytes'],
+  'site get': ['/mnt/usb/copy photos/2026/ ./saved --key-file copy.key'],
+  'site follow': ['/mnt/usb/copy --key-file copy.key --at 2026-05-04T13:59:00Z'],
+  'site promote': ['', '--detach'],
   backup: ['', 'store.backup'],
   freeze: [''],
   unfreeze: [''],
@@ -161,6 +173,12 @@ export const NOTES: Readonly<Record<string, string>> = {
   'disk write-off':
     'It acts at once, and deletes nothing. Afterwards leave out that `--disk`, unless a new disk ' +
     'is at its path.',
+  'site set':
+    'A flag that is left out keeps its earlier value. The credentials must be given again for ' +
+    'another host. A folder must exist, at the same path on every member of the OM.',
+  'site follow':
+    'It ends when the first point is applied, and the store goes on if you interrupt it. The ' +
+    "store's own access keys are replaced by those of the copy.",
   backup:
     'A backup has buckets, keys, snapshots, and the access keys with their secrets. The store ' +
     'also backs itself up to its disks, by default every 15 minutes.',

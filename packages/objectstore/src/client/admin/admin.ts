@@ -51,6 +51,7 @@ import { backUpToDisks, type DiskBackupReport, metadataBackup } from './backup.j
 import { shortfallOf } from './redundancy.js';
 import { checkDataWithout } from './removal-check.js';
 import { type ScrubOptions, type ScrubReport, scrub } from './scrub.js';
+import { SiteCopy } from './site.js';
 
 /** The user and the limits of a new access key. */
 export interface AccessKeyOptions {
@@ -88,11 +89,14 @@ const FSCK_OPTIONS = { verify: flag, onProgress: callback, signal };
 
 /** Operates a cluster. A node is named by its address, or by its id or the start of it. */
 export class ClusterAdmin {
+  /** Keeps a copy of the store at another site, or follows one. */
+  readonly site: SiteCopy;
   readonly #cluster: ClusterClient;
 
   /** @internal */
   constructor(cluster: ClusterClient) {
     this.#cluster = cluster;
+    this.site = new SiteCopy(cluster);
   }
 
   /** For the commands that work below this interface. @internal */

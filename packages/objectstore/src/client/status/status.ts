@@ -15,6 +15,7 @@ import {
 import type { OmStatistics } from '../../rpc/api/om-api.js';
 import type { WebhookStatus } from '../../rpc/api/protection-api.js';
 import type { StorageStatus } from '../../rpc/api/scm-api.js';
+import type { SiteStatus } from '../../rpc/api/site-api.js';
 import type { CallOptions } from '../../rpc/control/service.js';
 import type { ClusterClient } from '../cluster-client.js';
 import { backupKeyFindings, keyGenerationOf } from './backup-findings.js';
@@ -23,6 +24,7 @@ import { importFindings } from './import-findings.js';
 import { boundByMetadata, type LossOutcome, lossesOf } from './losses.js';
 import { type Clock, memberFindings, type NodeReply } from './member-findings.js';
 import { policyFindings } from './policy-findings.js';
+import { readSite, siteFindings } from './site-findings.js';
 
 export type { Finding, FindingFields } from '../../model/findings.js';
 
@@ -44,6 +46,8 @@ export interface ClusterStatus {
   readonly backupMs?: number;
   /** What the loss of any one node would mean now, and that of each zone. */
   readonly losses?: readonly LossOutcome[];
+  /** The copy at another site. Absent if the store neither keeps nor follows one. */
+  readonly site?: SiteStatus;
   /** Absent if there are none. */
   readonly webhooks?: readonly WebhookStatus[];
   /** All of them: errors first, and among equals those that name a disk. Empty if all is well. */
@@ -114,11 +118,12 @@ export async function examineCluster(
       readClock(cluster, options),
       readWebhooks(cluster, options),
       keyGenerationOf(om, options),
+      readSite(om, options),
     ]),
     Promise.all([scm.call('getMembers', fresh, options), readStorage(cluster, options)]),
   ]);
   signal?.throwIfAborted();
-  const [omGroup, statistics, clock, webhooks = [], keyGeneration] =
+  const [omGroup, statistics, clock, webhooks = [], keyGeneration, site] =
     names.status === 'fulfilled' ? names.value : [];
   const [scmGroup, storage] = blocks.status === 'fulfilled' ? blocks.value : [];
   const all = [
@@ -129,14 +134,14 @@ export async function examineCluster(
   const nodes = new Map(all.map(({ id, address }) => [id, { id, address }]));
   const replies = await Promise.all([...nodes.values()].map((node) => ask(cluster, node, signal)));
   signal?.throwIfAborted();
+  const nowMs = cluster.runtime.clock.nowMs() + (clock?.offsetMs ?? 0);
   const findings = [
     ...(names.status === 'rejected' ? [silent('om', names.reason)] : []),
     ...(blocks.status === 'rejected' ? [silent('scm', blocks.reason)] : []),
     ...memberFindings({ om: omGroup, scm: scmGroup, storage, clock, replies }),
     ...(storage?.findings ?? []),
-    ...webhooks.flatMap((one) =>
-      webhookFindings(one, cluster.runtime.clock.nowMs() + (clock?.offsetMs ?? 0)),
-    ),
+    ...webhooks.flatMap((one) => webhookFindings(one, nowMs)),
+    ...siteFindings(site, nowMs),
     ...backupKeyFindings(keyGeneration, replies),
     ...(statistics?.isFrozen || storage?.isFrozen ? [FROZEN] : []),
   ];
@@ -153,6 +158,7 @@ export async function examineCluster(
       }),
     ...summaryOf(replies, clock),
     ...(webhooks.length > 0 && { webhooks }),
+    ...(site && { site }),
     ...(losses && { losses }),
     findings: causesFirst(findings, storage),
   };

@@ -104,7 +104,9 @@ export type Guide =
   | 'events'
   | 'audit-log'
   | 'single-sign-on'
-  | 'import-minio';
+  | 'import-minio'
+  | 'site'
+  | 'standby';
 
 /**
  * What holds for every finding with one code. `npm run generate` turns the entries into

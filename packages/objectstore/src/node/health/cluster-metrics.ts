@@ -14,6 +14,17 @@ export const CLUSTER_METRICS = defineMetrics({
     backupAge: gauge('Age of the latest backup of the metadata on the disks', {
       unit: 'milliseconds',
     }),
+    siteAge: gauge('Time since the moment up to which the copy at another site has everything', {
+      unit: 'milliseconds',
+    }),
+    siteWait: gauge('How long a change has waited to reach that copy, or this standby', {
+      unit: 'milliseconds',
+    }),
+    siteLeft: gauge('About what a base of that copy has yet to examine or send', { unit: 'bytes' }),
+    siteFailing: gauge('1 while the last round of that copy has failed'),
+    siteVerificationAge: gauge('Time since the files of that copy were last verified', {
+      unit: 'milliseconds',
+    }),
     clockOffset: gauge("Largest distance of a node's clock from the OM's time", {
       unit: 'milliseconds',
     }),
@@ -57,11 +68,17 @@ export function observeCluster(deps: ClusterMetricsDependencies): void {
     }
     return latest && clock.nowMs() - latest.atMs < MAX_AGE_MS ? latest.status : undefined;
   };
+  const ageOf = (timeMs?: number) => timeMs && Math.max(0, clock.wallTimeMs() - timeMs);
   const readers: Record<string, (status: ClusterStatus) => number | undefined> = {
     errors: (status) => countOf(status, 'error'),
     warnings: (status) => countOf(status, 'warning'),
     frozen: ({ om, storage }) => Number(Boolean(om?.isFrozen || storage?.isFrozen)),
-    backupAge: ({ backupMs }) => backupMs && Math.max(0, clock.wallTimeMs() - backupMs),
+    backupAge: ({ backupMs }) => ageOf(backupMs),
+    siteAge: ({ site }) => ageOf(site?.completeMs),
+    siteWait: ({ site }) => site?.waitedMs,
+    siteLeft: ({ site }) => site && (site.leftBytes ?? 0),
+    siteFailing: ({ site }) => site && Number(site.failure !== undefined),
+    siteVerificationAge: ({ site }) => ageOf(site?.verification?.timeMs),
     clockOffset: ({ nodes = [] }) =>
       Math.max(0, ...nodes.map(({ clockOffsetMs = 0 }) => Math.abs(clockOffsetMs))),
     memberLag: ({ om, scm }) =>

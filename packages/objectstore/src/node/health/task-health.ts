@@ -20,8 +20,9 @@ const STALLED_MS = 3_600_000;
 
 export function taskFindings({ tasks }: Scheduler, node: string): Finding[] {
   // A round of backups makes its steps on other nodes, and has the finding `BackupOverdue`.
+  // The copy at another site waits for its target, and has findings of its own too.
   const stalled = tasks.filter(
-    ({ name, stalledMs }) => name !== 'backup' && stalledMs > STALLED_MS,
+    ({ name, stalledMs }) => name !== 'backup' && name !== 'site' && stalledMs > STALLED_MS,
   );
   return stalled.map(({ name, stalledMs }) => {
     const what = `The ${name} of ${node} has made no progress for ${durationText(stalledMs)}`;

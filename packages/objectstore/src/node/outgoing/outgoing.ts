@@ -4,7 +4,7 @@
  */
 import { type ClientRequest, type OutgoingHttpHeaders, request as plain } from 'node:http';
 import type { Agent as SecureAgent } from 'node:https';
-import { isIP, type Socket } from 'node:net';
+import { isIP, type LookupFunction, type Socket } from 'node:net';
 import { unescape as percentDecoded } from 'node:querystring';
 import type { SecureContext } from 'node:tls';
 import { urlToHttpOptions } from 'node:url';
@@ -33,6 +33,8 @@ export interface OutgoingRequest {
   readonly path?: string | undefined;
   /** The request gets a connection of its own, which ends with it. */
   readonly isAlone?: boolean | undefined;
+  /** Resolves the service's name, unless a proxy does that. */
+  readonly lookup?: LookupFunction | undefined;
 }
 
 const TUNNEL_TIMEOUT_MS = 10_000;
@@ -63,7 +65,7 @@ export class Outgoing {
     const url = new URL(target);
     const { method, headers, signal, ca, path = url.pathname + url.search, isAlone } = given;
     const proxy = proxyFor(url, this.#options.variables ?? process.env);
-    const common = { method, headers, signal, path };
+    const common = { method, headers, signal, path, lookup: proxy ? undefined : given.lookup };
     if (url.protocol === 'https:') {
       const { request } = await import('node:https');
       const isShared = !isAlone && ca === undefined;
@@ -77,6 +79,12 @@ export class Outgoing {
     const { auth } = urlToHttpOptions(url);
     const forwarded = { host: url.host, ...headers };
     return await this.#askProxy(proxy, { ...common, auth, path: url.origin + path }, forwarded);
+  }
+
+  /** The same, which also trusts these certificates. Unlike with `ca`, its connections are kept. */
+  trusting(ca: string): Outgoing {
+    const { authorities = [] } = this.#options;
+    return new Outgoing({ ...this.#options, authorities: [...authorities, ca] });
   }
 
   /** The files are read once, when the first request needs them. */

@@ -6,7 +6,7 @@ import type { ClusterClient } from '../../client/cluster-client.js';
 import { DEFAULT_USER, type ObjectStore } from '../../client/object-store.js';
 import { sleep } from '../../common/time.js';
 import { withoutStraySpace } from '../../model/credentials.js';
-import { isStoreError } from '../../model/errors.js';
+import { isStoreError, problemOf } from '../../model/errors.js';
 import { S3_VOLUME } from '../../model/namespace.js';
 import type { ClusterDescription } from '../../rpc/api/node-api.js';
 import { CURRENT } from '../../rpc/api/om-api.js';
@@ -83,6 +83,21 @@ export interface FirstKey extends Credentials {
 
 /** Creates what the options name, and returns the administrator's access key. */
 export async function setUpContent(
+  context: SetUpContext,
+  store: ObjectStore,
+  options: NodeOptions,
+): Promise<FirstKey | undefined> {
+  try {
+    return await createContent(context, store, options);
+  } catch (error) {
+    if (!isStoreError(error) || !error.details['isReadOnlySite']) throw error;
+    const what = `${problemOf(error)}, so the keys and buckets in its flags are not created`;
+    context.logger.log('warn', `${what}. Restart the node after \`site promote\` to create them`);
+    return await storedKey(context, store);
+  }
+}
+
+async function createContent(
   context: SetUpContext,
   store: ObjectStore,
   options: NodeOptions,
@@ -180,16 +195,29 @@ export async function firstKey(
 ): Promise<FirstKey | undefined> {
   const generated = generateCredentials(context.runtime.random);
   const args = { key: { ...generated, user: DEFAULT_USER, isAdmin: true }, ifNone: true };
-  return await untilAvailable(context, async (call) => {
-    const { isCreated } = await context.client.om.call('createAccessKey', args, call);
-    if (isCreated) return { ...generated, isNew: true };
+  const create = (call: CallOptions) =>
+    context.client.om.call('createAccessKey', args, call).catch((error) => {
+      if (isStoreError(error) && error.details['isReadOnlySite']) return { isCreated: false };
+      throw error;
+    });
+  if ((await untilAvailable(context, create)).isCreated) return { ...generated, isNew: true };
+  const key = await storedKey(context, store);
+  return key && { ...key, isNew: key.id === generated.id };
+}
+
+/** The oldest administrator's key. */
+function storedKey(
+  context: SetUpContext,
+  store: Pick<ObjectStore, 'admin'>,
+): Promise<FirstKey | undefined> {
+  return untilAvailable(context, async () => {
     const keys = (await store.admin.listAccessKeys()).filter(
       ({ isAdmin, policy }) => isAdmin && !policy,
     );
     const [oldest] = keys.sort((a, b) => a.createdMs - b.createdMs);
     if (oldest === undefined) return undefined;
     const key = await store.admin.getAccessKey(oldest.id).catch(unlessSealed);
-    return key && { id: key.id, secret: key.secret, isNew: key.id === generated.id };
+    return key && { id: key.id, secret: key.secret, isNew: false };
   });
 }
 

@@ -6,6 +6,7 @@ import { allKeys } from '../state/identities.js';
 import { type Keyring, NO_MASTER_KEY, storeKeysOf } from '../state/keyring.js';
 import { MAX_WEBHOOKS } from '../state/limits.js';
 import { allProviders } from '../state/sign-ins.js';
+import { isReadOnlySite } from '../state/site-tables.js';
 import { WEBHOOKS } from '../state/tables.js';
 import type { Maintenance } from './maintenance.js';
 
@@ -36,6 +37,11 @@ export class KeyRotation {
 
   /** Members have different keys while they restart one by one, which `status` shows. */
   async maintain(): Promise<void> {
+    if (this.#work.read(isReadOnlySite)) {
+      // A standby may get secrets that are not sealed.
+      this.#hasSealed = false;
+      return;
+    }
     const [first] = this.#deps.keyring.ids;
     const used = this.#work.read(storeKeysOf).at(-1)?.masterKeyId;
     if (first === undefined || (used === undefined && this.#deps.isOnDemand)) return;
@@ -57,7 +63,7 @@ export class KeyRotation {
   }
 
   async #rotate(): Promise<void> {
-    const { keyring, isLost, members, masterKeyIdsOf } = this.#deps;
+    const { keyring, isLost } = this.#deps;
     const [first] = keyring.ids;
     if (first === undefined) throw new StoreError('NotSupported', NO_MASTER_KEY);
     const used = this.#work.read(storeKeysOf).at(-1)?.masterKeyId;
@@ -65,6 +71,16 @@ export class KeyRotation {
       const message = `the OM's leader lacks the master key ${used}: start it with that key`;
       throw new StoreError('NotSupported', message, { details: { hasOtherKey: true } });
     }
+    await this.requireShared();
+    const keys = this.#work.read((rows) => keyring.rotated(rows));
+    await this.#work.om.call('setStoreKeys', { keys });
+  }
+
+  /** Rejects unless every member has this member's first master key as its first. */
+  async requireShared(): Promise<void> {
+    const { keyring, members, masterKeyIdsOf } = this.#deps;
+    const [first] = keyring.ids;
+    if (first === undefined) throw new StoreError('NotSupported', NO_MASTER_KEY);
     for (const member of members()) {
       const problem = await masterKeyIdsOf(member).then(
         ([id]) => (id === first ? undefined : `has ${id ? 'another' : 'none'}`),
@@ -75,8 +91,6 @@ export class KeyRotation {
       const message = `${what}, and ${member.address} ${problem}: start it with that key`;
       throw new StoreError('NotSupported', message, { details: { hasOtherKey: true } });
     }
-    const keys = this.#work.read((rows) => keyring.rotated(rows));
-    await this.#work.om.call('setStoreKeys', { keys });
   }
 
   /** A row that is written after the read is sealed already, and the command leaves it alone. */

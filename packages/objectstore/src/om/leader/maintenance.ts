@@ -32,6 +32,8 @@ export interface Maintenance {
   now(): number;
   /** Why that time is not to be trusted now, if so. */
   doubt(): ClockDoubt | undefined;
+  /** The blocks that were freed at this time or later are still needed for a copy. */
+  heldSinceMs?(): number | undefined;
 }
 
 /** With one more row of `FREED`, still within what the SCM accepts. */
@@ -128,10 +130,13 @@ export async function purgeBlocks(work: Maintenance): Promise<void> {
   const { deletionGraceMs, clockJumpMs } = work.settings;
   const nowMs = work.now();
   if (!mayReclaim(work)) return;
-  const to = numberKey(Math.max(NEVER_COMMITTED, nowMs - deletionGraceMs) + 1);
+  const heldMs = work.heldSinceMs?.();
+  const dueMs = Math.min(nowMs, heldMs ?? nowMs) - deletionGraceMs;
+  const to = numberKey(Math.max(NEVER_COMMITTED, dueMs) + 1);
   await purgeRange(work, { from: '', to });
   // These were stamped by a clock that was far ahead, and would wait for as long.
-  if (work.doubt() === undefined) await purgeRange(work, { from: numberKey(nowMs + clockJumpMs) });
+  if (work.doubt() !== undefined || work.heldSinceMs?.() !== undefined) return;
+  await purgeRange(work, { from: numberKey(nowMs + clockJumpMs) });
 }
 
 async function purgeRange(work: Maintenance, range: { from: string; to?: string }): Promise<void> {

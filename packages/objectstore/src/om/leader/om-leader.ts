@@ -14,8 +14,12 @@ import type { OmCounters } from '../metrics.js';
 import type { OmSettings } from '../settings.js';
 import type { ProviderIo } from '../sign-in/provider-io.js';
 import { SignInCalls } from '../sign-in/sign-in-calls.js';
+import { BlockHolds } from '../site/block-holds.js';
+import type { SiteCommands } from '../site/commands.js';
+import type { SiteHost, SiteLeader, SiteService } from '../site/host.js';
 import { countersOf } from '../state/counters.js';
 import type { Keyring } from '../state/keyring.js';
+import { isReadOnlySite, SITE } from '../state/site-tables.js';
 import { TRUSTED_TIME } from '../state/tables.js';
 import { ClusterTime } from './cluster-time.js';
 import { EventDelivery, type PostJson } from './event-delivery.js';
@@ -42,8 +46,9 @@ export interface OmLeaderDependencies {
     readonly providerIo?: ProviderIo | undefined;
     readonly audit?: Maintenance['audit'];
     readonly access?: BlockAccess | undefined;
+    readonly site?: SiteService | undefined;
   };
-  readonly service: ReplicatedService<OmCommands & InternalCommands, OmQueries>;
+  readonly service: ReplicatedService<OmCommands & InternalCommands & SiteCommands, OmQueries>;
   readonly leadership: Leadership;
   readonly settings: OmSettings;
   readonly keyring: Keyring;
@@ -54,6 +59,14 @@ export interface OmLeaderDependencies {
 const CALL_TIMEOUT_MS = 1500;
 const PROVIDER_INTERVAL_MS = 10_000;
 
+/** Work that changes carried rows rests while the store is a standby, or has retired. */
+function ifWritable(round: (work: Maintenance) => Promise<void>): typeof round {
+  const guarded: typeof round = async (work) => {
+    if (!work.read(isReadOnlySite)) await round(work);
+  };
+  return Object.defineProperty(guarded, 'name', { value: round.name });
+}
+
 /** What a member of the OM does for the time of one leadership. */
 export class OmLeader {
   readonly time: ClusterTime;
@@ -63,6 +76,9 @@ export class OmLeader {
   readonly events: EventDelivery | undefined;
   /** Absent on a platform that cannot reach providers. */
   readonly signIns: SignInCalls | undefined;
+  /** Keeps the copy at another site, or follows it. */
+  readonly site: SiteLeader | undefined;
+  readonly #holds = new BlockHolds(() => this.#work.now());
   readonly #deps: OmLeaderDependencies;
   readonly #work: Maintenance;
   #doubtKind: ClockDoubt['kind'] | undefined;
@@ -88,6 +104,7 @@ export class OmLeader {
       read: (body) => service.database.read(body),
       now: () => Math.floor(time.nowMs()),
       doubt: () => time.doubt(),
+      heldSinceMs: () => this.#holds.sinceMs,
     };
     const { access, runtime, logger, postJson, providerIo: io } = context;
     this.signIns = io && new SignInCalls({ work: this.#work, om: service, keyring, runtime, io });
@@ -101,6 +118,7 @@ export class OmLeader {
       members: () => service.members,
       masterKeyIdsOf: (member) => this.#masterKeyIdsOf(member),
     });
+    this.site = context.site?.lead(this.#siteHost());
   }
 
   get hasEnded(): boolean {
@@ -113,8 +131,15 @@ export class OmLeader {
     const { context, leadership } = this.#deps;
     const { maintenanceIntervalMs: intervalMs, lifecycleIntervalMs, dayMs } = work.settings;
     const { scheduler = new Scheduler(context.runtime) } = context;
-    const lifecycle = new LifecycleSweep(work, scheduler.task('lifecycle'));
-    const sweepLifecycle = () => lifecycle.run();
+    let lifecycle: { serial: number | undefined; sweep: LifecycleSweep } | undefined;
+    const sweepLifecycle = (): Promise<void> => {
+      // What a sweep remembers is wrong after the store has followed a copy.
+      const serial = work.read((rows) => rows.get(SITE, '')?.serial);
+      if (lifecycle === undefined || lifecycle.serial !== serial) {
+        lifecycle = { serial, sweep: new LifecycleSweep(work, scheduler.task('lifecycle')) };
+      }
+      return lifecycle.sweep.run();
+    };
     const notes = new TimeNotes(work);
     const watchClock = () => this.#watchClock(notes);
     const keepKeysAndWebhooks = async (): Promise<void> => {
@@ -134,21 +159,40 @@ export class OmLeader {
     const takeSnapshots = () => runSnapshotSchedules(work, this.#deps.files);
     const watchProviders = async () => await this.signIns?.maintain();
     await Promise.all([
-      repeat(work, context, intervalMs, recoverFiles),
+      repeat(work, context, intervalMs, ifWritable(recoverFiles)),
       repeat(work, context, intervalMs, watchPipelines),
-      repeat(work, context, intervalMs, moveInlineBytes),
+      repeat(work, context, intervalMs, ifWritable(moveInlineBytes)),
       repeat(work, context, intervalMs, watchClock),
       repeat(work, context, intervalMs, expireAllocations),
-      repeat(work, context, intervalMs, collectGarbage),
+      repeat(work, context, intervalMs, ifWritable(collectGarbage)),
       repeat(work, context, intervalMs, purgeBlocks),
-      repeat(work, context, intervalMs, continueRestores),
-      repeat(work, context, intervalMs, takeSnapshots),
+      repeat(work, context, intervalMs, ifWritable(continueRestores)),
+      repeat(work, context, intervalMs, ifWritable(takeSnapshots)),
       repeat(work, context, intervalMs, keepKeysAndWebhooks),
-      repeat(work, context, Math.min(lifecycleIntervalMs, dayMs / 2), sweepLifecycle),
-      this.signIns && repeat(work, context, PROVIDER_INTERVAL_MS, watchProviders),
-      trash && repeat(work, context, trashPauseMs(work.settings, trash), emptyTrash),
+      repeat(work, context, Math.min(lifecycleIntervalMs, dayMs / 2), ifWritable(sweepLifecycle)),
+      this.signIns && repeat(work, context, PROVIDER_INTERVAL_MS, ifWritable(watchProviders)),
+      trash && repeat(work, context, trashPauseMs(work.settings, trash), ifWritable(emptyTrash)),
+      this.site?.run(),
     ]);
     await this.events?.ended();
+  }
+
+  #siteHost(): SiteHost {
+    const { context, service, leadership, keyring } = this.#deps;
+    const { read, now, signal } = this.#work;
+    return {
+      clusterId: context.clusterId,
+      signal,
+      keyring,
+      om: service,
+      read,
+      now,
+      isTimeInDoubt: () => this.time.doubt() !== undefined,
+      level: () => leadership.level,
+      members: () => service.members,
+      requireSharedMasterKey: () => this.keys.requireShared(),
+      holdBlocks: () => this.#holds.add(),
+    };
   }
 
   async #watchClock(notes: TimeNotes): Promise<void> {

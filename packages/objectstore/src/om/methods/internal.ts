@@ -14,6 +14,7 @@ import {
 import type { Pairs } from '../../model/namespace.js';
 import type { BucketRef } from '../../rpc/api/om-api.js';
 import type { Empty } from '../../rpc/control/service.js';
+import { blockKeyOf, forgetPlaces, loadPlaces } from '../site/copied.js';
 import { expireOverdue } from '../state/allocations.js';
 import { requireBucket } from '../state/buckets.js';
 import { addCount } from '../state/counters.js';
@@ -130,11 +131,15 @@ export const internalCommands: Commands<InternalCommands> = {
   },
   forgetBlocks: {
     parse: trusted,
-    prefetch: (reader, { rowKeys }) => loadMany(reader, FREED, rowKeys),
+    async prefetch(reader, { rowKeys }) {
+      const ids = (await loadMany(reader, FREED, rowKeys)).flatMap((row) => row ?? []);
+      await loadPlaces(reader, ids.map(blockKeyOf));
+    },
     async apply(tx, { rowKeys }) {
       for (const rowKey of rowKeys) {
         const ids = (await tx.load(FREED, rowKey)) ?? [];
         for (const id of ids) tx.delete(BLOCKS, pairKey(...id));
+        await forgetPlaces(tx, ids.map(blockKeyOf));
         tx.delete(FREED, rowKey);
         addCount(tx, 'freedBlocks', -ids.length);
       }

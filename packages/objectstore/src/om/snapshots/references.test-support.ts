@@ -1,10 +1,23 @@
 /** Counts the references to blocks and lists anew, and compares them with the stored counts. */
+
 import { numberKey } from '../../db/keys.js';
 import type { Entry, Table } from '../../db/types.js';
+import { blocksIn } from '../site/carried.js';
+import { FETCHED, STAGED } from '../state/site-tables.js';
 import { SAVED } from '../state/snapshot-tables.js';
 import { BLOCKS, HISTORY, KEYS, LIST_PAGES, LISTS, PARTS, pairKey } from '../state/tables.js';
 
-export const COUNTED_TABLES = [KEYS, HISTORY, PARTS, SAVED, LIST_PAGES, LISTS, BLOCKS] as const;
+export const COUNTED_TABLES = [
+  KEYS,
+  HISTORY,
+  PARTS,
+  SAVED,
+  LIST_PAGES,
+  LISTS,
+  BLOCKS,
+  STAGED,
+  FETCHED,
+] as const;
 
 /** For each block and list whose count is wrong: the references in these rows, less its count. */
 export function uncountedReferences(
@@ -14,6 +27,8 @@ export function uncountedReferences(
     ...[...rowsOf(KEYS), ...rowsOf(HISTORY), ...rowsOf(PARTS)].map(([, row]) => row.data),
     ...rowsOf(SAVED).map(([, saved]) => saved.row?.data),
     ...rowsOf(LIST_PAGES).flatMap(([, blocks]) => blocks),
+    ...rowsOf(STAGED).flatMap(([key, { row }]) => blocksIn(key, row)),
+    ...rowsOf(FETCHED).map(([, block]) => block),
   ];
   const counted = new Map<string, number>();
   for (const content of contents) {

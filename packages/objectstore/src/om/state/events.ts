@@ -12,6 +12,7 @@ import { STORE_ID } from './buckets.js';
 import { nextId } from './counters.js';
 import { etagOf } from './key-rows.js';
 import { bucketNamedBy } from './rule-links.js';
+import { SITE_ROLE } from './site-tables.js';
 import {
   ACCESS_KEYS,
   type Bucket,
@@ -48,7 +49,9 @@ export function queueOf(reader: Pick<Reader, 'get'>, id: number): QueueRow {
 }
 
 export function noteChange(tx: Transaction, bucket: Bucket, change: Change): void {
-  const rules = bucket.notifications?.filter((rule) => isWantedByRule(rule, change, levelOf(tx)));
+  const rules = bucket.notifications?.filter(
+    (rule) => tx.get(SITE_ROLE, '') !== 'detached' && isWantedByRule(rule, change, levelOf(tx)),
+  );
   const feed = tx.get(FEED_STATE, '');
   const isWatched = feed?.watches.some(
     ([id, untilMs]) => (id === bucket.id || id === STORE_ID) && change.timeMs < untilMs,

@@ -3,10 +3,12 @@
  * store keys with the master key. A rotation therefore rewrites one row, and adds a store key for
  * what is written afterwards.
  */
+
 import type { Reader } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import type { MasterKey } from '../../model/master-keys.js';
 import { KEY_BYTES, type Random, seal, unseal } from '../../model/sealing.js';
+import type { SealedText } from './site-tables.js';
 import { KEYRING, type StoreKeyRow } from './tables.js';
 
 type Rows = Pick<Reader, 'get'>;
@@ -98,6 +100,42 @@ export class Keyring {
       return key === undefined ? row : rowOf(key);
     });
     return [...kept, rowOf(this.#random.bytes(KEY_BYTES))];
+  }
+
+  /** The store keys for a copy at another site, in base64. One that does not open is null. */
+  exported(storeKeys: readonly StoreKeyRow[]): (string | null)[] {
+    return storeKeys.map((row) => this.#open(row)?.toString('base64') ?? null);
+  }
+
+  /** The inverse of `exported`, under the first master key. */
+  imported(keys: readonly (string | null)[]): StoreKeyRow[] {
+    const [master] = this.#masterKeys;
+    if (master === undefined) throw new StoreError('NotSupported', NO_MASTER_KEY);
+    return keys.map((key) => {
+      if (key === null) return { masterKeyId: 'lost', sealed: '' };
+      const sealed = seal(master.bytes, 'store key', Buffer.from(key, 'base64'), this.#random);
+      return { masterKeyId: master.id, sealed };
+    });
+  }
+
+  /** The master key that all members are known to have, if this member has it too. */
+  sharedId(rows: Rows): string | undefined {
+    return this.canSeal(rows) ? storeKeysOf(rows).at(-1)?.masterKeyId : undefined;
+  }
+
+  /** Seals under a master key itself, because a standby replaces its store keys. */
+  sealLocal(rows: Rows, text: string): SealedText {
+    const master = this.#masterKeys.find(({ id }) => id === this.sharedId(rows));
+    if (master === undefined) return { text };
+    const sealed = seal(master.bytes, 'site', Buffer.from(text), this.#random);
+    return { masterKeyId: master.id, text: sealed };
+  }
+
+  /** Undefined if this member lacks that master key. */
+  unsealLocal({ masterKeyId, text }: SealedText): string | undefined {
+    if (masterKeyId === undefined) return text;
+    const master = this.#masterKeys.find(({ id }) => id === masterKeyId);
+    return master && unseal(master.bytes, 'site', text)?.toString();
   }
 
   #open(row: StoreKeyRow | undefined): Buffer | undefined {

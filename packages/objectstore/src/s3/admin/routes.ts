@@ -2,7 +2,7 @@
 import type { AdminOperation } from '../../model/access/admin-operations.js';
 import { shown } from '../../model/access/policy-errors.js';
 import { accessKeyOf, type Call } from '../call.js';
-import { notImplemented, S3Error } from '../errors.js';
+import { notImplemented, REPLICATION, S3Error } from '../errors.js';
 import type { Reply } from '../http/reply.js';
 import { AdminCall } from './admin-call.js';
 import { adminErrorReply, toAdminError } from './errors.js';
@@ -82,6 +82,7 @@ export async function serveAdmin(call: Call): Promise<Reply> {
   const name = key.replace(/^admin\/v3\//, '');
   const route = ADMIN_ROUTES.get(`${method} ${name}`);
   if (route === undefined) {
+    if (/replication|remote-target/.test(name)) throw notImplemented(REPLICATION);
     const what = `This store does not support the call ${shown(name)} of \`mc admin\`.`;
     const next = 'It serves user, group, policy, accesskey, info, prometheus generate and mc quota';
     throw new S3Error('NotImplemented', `${what} ${next}. See \`kontiki-objectstore --help\`.`);

@@ -12,6 +12,7 @@ import { WEBHOOK } from '../model/events.js';
 import type { DatabaseName } from '../observer.js';
 import type { Run } from '../run.js';
 import { hasBadSectors, isCrowded } from '../settings.js';
+import { targetOf } from '../site/target.js';
 import { webhookOf } from '../workload/protection.js';
 import { modelWebhookOf } from '../workload/visitors/events.js';
 import { checksumPlatformOf } from './checksum-threads.js';
@@ -157,6 +158,7 @@ export function platformOf(run: Run, machine: Machine, process: SimProcess): Pla
       await receiverOf(run, process, machine)(request, signal);
       run.emit((observer) => observer.onDelivery?.(request.body));
     },
+    openTarget: async () => targetOf(run).for(process),
     isOwnHost: async (host) => host === machine.host,
     async tryPort(host, port) {
       if (run.world.network.find(`${host}:${port}`)) throw new Error('address already in use');

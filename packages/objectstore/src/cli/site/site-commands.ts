@@ -1,0 +1,165 @@
+/** The commands of `site` that talk to a running store. */
+
+import type { Command } from 'commander';
+import { ExitCode } from 'kontiki/cli';
+import { siteText } from '../../client/status/site-findings.js';
+import { durationText } from '../../model/text.js';
+import type { Promotion, SiteStatus } from '../../rpc/api/site-api.js';
+import { type ClientFlags, clientCommand, withStore } from '../client-command.js';
+import {
+  ProgressLine,
+  printJson,
+  printLine,
+  printResult,
+  printWarning,
+  sizeText,
+} from '../output.js';
+import { addCopyCommands } from './copy-commands.js';
+import {
+  type AccessFlags,
+  accessOf,
+  addAccessOptions,
+  addPointOptions,
+  createKeyFile,
+  duration,
+  type PointFlags,
+  rate,
+} from './site-arguments.js';
+
+interface SetFlags extends ClientFlags, AccessFlags {
+  readonly every?: number;
+  readonly keep?: number;
+  readonly lock?: boolean;
+  readonly rate?: number;
+  readonly yes?: boolean;
+}
+
+type FollowFlags = ClientFlags & AccessFlags & PointFlags & { delay?: number; yes?: boolean };
+type PromoteFlags = ClientFlags & { readonly detach?: boolean; readonly asIs?: boolean };
+
+export function addSiteCommands(program: Command): void {
+  const site = program
+    .command('site')
+    .description('keep a copy of everything at another site, and restore or follow it');
+  const set = clientCommand(site, 'set', 'try a target, and start or change the copy');
+  addAccessOptions(set, 'the file with the copy key; it is created if it is missing')
+    .option('--every <time>', 'the pause between two points, from 1s; default: 1m', duration)
+    .option('--keep <time>', 'how far back the points reach; default: 14d', duration)
+    .option('--lock', 'lock the files, so that nobody can delete a point before --keep is over')
+    .option('--no-lock', 'lock no further files')
+    .option(
+      '--rate <bytes>',
+      'send at most this much in a second, such as 2MiB; 0 is no limit',
+      rate,
+    )
+    .option('--yes', 'take over a copy that has later points from another store')
+    .action(setSite);
+  clientCommand(site, 'sync', 'wait until the copy has all earlier writes, or a standby has them')
+    .option('--hand-over', 'make this store read-only first, so that another can be promoted')
+    .action(sync);
+  clientCommand(site, 'remove', 'stop the copy, and delete nothing').action((flags: ClientFlags) =>
+    withStore(flags, async ({ admin }, signal) => {
+      await admin.site.remove({ signal });
+      const text = 'This store keeps no copy any more. Nothing was deleted at the target.';
+      printResult<'site remove'>(flags, { isRemoved: true }, text);
+    }),
+  );
+  addCopyCommands(site);
+  const follow = clientCommand(site, 'follow', 'make this store a read-only standby of a copy');
+  addPointOptions(addAccessOptions(follow))
+    .option('--delay <time>', 'apply only points that are this old, such as 6h', duration)
+    .option('--yes', 'replace the content that this store has')
+    .action(followSite);
+  clientCommand(site, 'promote', 'make a standby writable, as the primary of a new history')
+    .option('--detach', 'for a drill: send neither files nor events, and leave the primary alone')
+    .option('--as-is', 'do not apply the latest point first, as when the target is down')
+    .action(promote);
+}
+
+function showProgress(line: ProgressLine): (status: SiteStatus) => void {
+  return ({ role, movedBytes, leftBytes }) => {
+    const left = leftBytes ? `, about ${sizeText(leftBytes)} left` : '';
+    line.show(`${role === 'standby' ? 'Fetched' : 'Sent'} ${sizeText(movedBytes)}${left}`);
+  };
+}
+
+function setSite(url: string, flags: SetFlags): Promise<void> {
+  return withStore(flags, async ({ admin }, signal) => {
+    if (createKeyFile(flags.keyFile)) {
+      const next = 'Keep it away from this machine too: without it, nobody can read the copy.';
+      printWarning(`${flags.keyFile} has a new copy key. ${next}`);
+    }
+    const { every: everyMs, keep: keepMs, lock: isLocked, rate: bytesPerSecond, yes } = flags;
+    const given = { everyMs, keepMs, isLocked, bytesPerSecond, takesOver: yes };
+    const status = await admin.site.set({ ...accessOf(url, flags), ...given, signal });
+    const { settings } = status;
+    const text =
+      `The store copies its changes to ${status.url} every ${durationText(settings.everyMs)}` +
+      (settings.bytesPerSecond ? `, at up to ${sizeText(settings.bytesPerSecond)}/s` : '') +
+      `. Points are ${settings.isLocked ? 'locked' : 'kept'} for ${durationText(settings.keepMs)}.`;
+    printResult<'site set, site sync, site follow'>(flags, status, text);
+  });
+}
+
+function sync(flags: ClientFlags & { readonly handOver?: boolean }): Promise<void> {
+  return withStore(flags, async ({ admin }, signal) => {
+    using progress = new ProgressLine();
+    const onProgress = showProgress(progress);
+    const status = await admin.site.sync({ handsOver: flags.handOver, onProgress, signal });
+    progress.end();
+    printStatus(flags, status);
+    if (status.role === 'retired' && !flags.json) printLine('This store is read-only.');
+  });
+}
+
+function printStatus(flags: ClientFlags, status: SiteStatus): void {
+  printResult<'site set, site sync, site follow'>(flags, status, `${siteText(status)}.`);
+  if (status.lacking === undefined) return;
+  printWarning(`It lacks the bytes of ${status.lacking.keys.join(', ')}. See \`status\`.`);
+  process.exitCode = ExitCode.FAILURE;
+}
+
+function followSite(url: string, flags: FollowFlags): Promise<void> {
+  const { at: atMs, delay: delayMs, history, yes: discards } = flags;
+  const options = { ...accessOf(url, flags), atMs, delayMs, history, discards };
+  return withStore(flags, async ({ admin }, signal) => {
+    using progress = new ProgressLine();
+    const status = await admin.site.follow({
+      ...options,
+      onProgress: showProgress(progress),
+      signal,
+    });
+    progress.end();
+    printStatus(flags, status);
+    if (flags.json) return;
+    printLine("It is read-only until `site promote`, and has the primary's access keys.");
+  });
+}
+
+function printPromotion({ completeMs, isFrozen, revivedKeys }: Promotion, flags: PromoteFlags) {
+  const since = completeMs && `, with everything up to ${new Date(completeMs).toISOString()}`;
+  printLine(`This store takes writes now${since ?? ''}.`);
+  printLine(
+    flags.detach
+      ? 'It sends neither files nor events. `site remove` lets it send events again.'
+      : 'It continues the copy in a new history. ' +
+          'Any other primary becomes read-only when it sees that.',
+  );
+  if (isFrozen)
+    printLine('Deletion and expiry are frozen until `unfreeze`. Check the lifecycle rules.');
+  if (revivedKeys.length === 0) return;
+  printLine(
+    `These access keys were revoked or changed later, and work again: ${revivedKeys.join(', ')}`,
+  );
+}
+
+function promote(flags: PromoteFlags): Promise<void> {
+  return withStore(flags, async ({ admin }, signal) => {
+    using progress = new ProgressLine();
+    const options = { detaches: flags.detach, isAsIs: flags.asIs, signal };
+    const promotion = await admin.site.promote({ ...options, onProgress: showProgress(progress) });
+    progress.end();
+    if (flags.json) printJson<'site promote'>(promotion);
+    else printPromotion(promotion, flags);
+  });
+}

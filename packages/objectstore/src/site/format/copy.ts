@@ -1,0 +1,198 @@
+/** Reads and writes the files of one copy. */
+import { deflateRawSync, inflateRawSync } from 'node:zlib';
+import type { Runtime } from 'kontiki';
+import { RELEASE_LEVEL } from '../../db/levels.js';
+import { isStoreError, type StoreError, withNextStep } from '../../model/errors.js';
+import { SEGMENT_BYTES } from '../../model/segments.js';
+import { isCarried } from '../../om/site/carried.js';
+import type { SiteAccess } from '../../rpc/api/site-api.js';
+import type { PutOptions, Target } from '../targets/target.js';
+import { WatchedTarget } from '../targets/watched-target.js';
+import {
+  COPY_VERSION,
+  type HistoryFile,
+  PIECE_BYTES,
+  type Piece,
+  type PointHeader,
+} from './contents.js';
+import { FileTable } from './file-table.js';
+import { beforePoint, FORMAT_FILE, idIn, isHistory, type Point, parsePoint } from './names.js';
+import {
+  deriveKey,
+  openSegments,
+  parseCopyKey,
+  STORED_SEGMENT_BYTES,
+  sealFile,
+} from './sealed-files.js';
+
+const FORMAT_NAME = 'kontiki-objectstore site';
+const MAX_JSON_BYTES = 256 * 1024 * 1024;
+
+export type WriteOptions = Partial<Omit<PutOptions, 'signal'>>;
+
+export interface Connection {
+  readonly target: Target;
+  readonly access: Pick<SiteAccess, 'url' | 'key'>;
+  readonly runtime: Runtime;
+  /** Ends every call of the copy. */
+  readonly signal: AbortSignal;
+}
+
+/** Whether a file of the copy is missing, or is not what was written. */
+export const isDamage = (error: unknown): error is StoreError =>
+  isStoreError(error, 'Corrupt') && error.details['file'] !== undefined;
+
+export function damage(file: string, how: 'missing' | 'corrupt'): StoreError {
+  const next = 'Run `kontiki-objectstore site verify`, which names the points that are damaged';
+  const details = { file, isMissing: how === 'missing' };
+  return withNextStep('Corrupt', `the file ${file} of the copy is ${how}`, next, { details });
+}
+
+function tooNew(what: string): StoreError {
+  const problem = `${what} was written by a later release`;
+  return withNextStep('UnsupportedFormat', problem, 'Upgrade this side first');
+}
+
+export const watched = ({ target, access, runtime, signal }: Connection): WatchedTarget =>
+  new WatchedTarget(target, access.url, runtime, signal);
+
+export class Copy {
+  readonly id: string;
+  readonly target: WatchedTarget;
+  readonly #connection: Connection;
+  readonly #key: Buffer;
+
+  constructor(connection: Connection, id: string) {
+    this.id = id;
+    this.target = watched(connection);
+    this.#connection = connection;
+    this.#key = parseCopyKey(connection.access.key);
+  }
+
+  /** Undefined if the target has no copy. Rejects if the key is that of another. */
+  static async find(connection: Connection): Promise<Copy | undefined> {
+    const { url, key } = connection.access;
+    parseCopyKey(key);
+    const bytes = await watched(connection).get(FORMAT_FILE);
+    if (bytes === undefined) return undefined;
+    const [, name, version, id, check] =
+      /^(.+) (\d+)\n(?:id (\w+)\nkey (\w+)\n$)?/.exec(bytes.toString('latin1', 0, 1024)) ?? [];
+    if (name === FORMAT_NAME && Number(version) > COPY_VERSION) throw tooNew(`the copy at ${url}`);
+    if (name !== FORMAT_NAME || id === undefined) {
+      const problem = `the file ${FORMAT_FILE} at ${url} is damaged, or is not that of a copy`;
+      throw withNextStep('InvalidConfiguration', problem, 'Check the URL');
+    }
+    const copy = new Copy(connection, id);
+    if (copy.#keyCheck() === check) return copy;
+    const next = 'Give the key file with which that copy was made, or check the URL';
+    throw withNextStep('AccessDenied', `the copy key does not open the copy at ${url}`, next);
+  }
+
+  static async open(connection: Connection): Promise<Copy> {
+    const copy = await Copy.find(connection);
+    if (copy !== undefined) return copy;
+    const next = 'Check the URL, and that a drive or a share is mounted';
+    throw withNextStep(
+      'InvalidConfiguration',
+      `there is no copy at ${connection.access.url}`,
+      next,
+    );
+  }
+
+  /** The same copy, whose calls end with another signal. */
+  until(signal: AbortSignal): Copy {
+    return new Copy({ ...this.#connection, signal }, this.id);
+  }
+
+  writeFormat(options: WriteOptions): Promise<void> {
+    const text = `${FORMAT_NAME} ${COPY_VERSION}\nid ${this.id}\nkey ${this.#keyCheck()}\n`;
+    return this.target.put(FORMAT_FILE, Buffer.from(text), options);
+  }
+
+  async writeBytes(name: string, plain: Buffer, options: WriteOptions): Promise<void> {
+    const sealed = await sealFile(this.#keyOf(name), plain, this.#connection.runtime);
+    await this.target.put(name, sealed, options);
+  }
+
+  writeJson(name: string, json: string, options: WriteOptions): Promise<void> {
+    return this.writeBytes(name, deflateRawSync(json, { level: 1 }), options);
+  }
+
+  async readJson<Value>(name: string): Promise<Value> {
+    const plain = await this.#open(name, await this.target.get(name), 0);
+    try {
+      return JSON.parse(inflateRawSync(plain, { maxOutputLength: MAX_JSON_BYTES }).toString());
+    } catch {
+      // Each segment was authentic, so the file has lost its last ones.
+      throw damage(name, 'corrupt');
+    }
+  }
+
+  /** Without `end`, it reads to the end of the pack. */
+  async readPack({ pack, start, end }: Omit<Piece, 'end'> & { end?: number }): Promise<Buffer> {
+    const name = `packs/${pack}`;
+    const first = Math.floor(start / SEGMENT_BYTES);
+    const last = Math.ceil((end ?? PIECE_BYTES) / SEGMENT_BYTES);
+    const range = { start: first * STORED_SEGMENT_BYTES, end: last * STORED_SEGMENT_BYTES };
+    const plain = await this.#open(name, await this.target.get(name, range), first);
+    const offset = first * SEGMENT_BYTES;
+    if (offset + plain.length < (end ?? 1)) throw damage(name, 'corrupt');
+    return plain.subarray(start - offset, end === undefined ? undefined : end - offset);
+  }
+
+  /** Rejects for a point that this release would misread (spec: O-209). */
+  async readPoint({ file }: Pick<Point, 'file'>): Promise<PointHeader> {
+    const header = await this.readJson<PointHeader>(file);
+    const isKnown = header.version <= COPY_VERSION && header.level <= RELEASE_LEVEL;
+    if (!isKnown || !header.tables.every(isCarried)) throw tooNew(`the point ${file}`);
+    return header;
+  }
+
+  readHistory(history: string): Promise<HistoryFile> {
+    return this.readJson(`histories/${history}`);
+  }
+
+  /** Oldest first. */
+  async histories(folder: 'histories/' | 'dropped/' = 'histories/'): Promise<string[]> {
+    const names: string[] = [];
+    for await (const { name } of this.target.list(folder)) names.push(name.slice(folder.length));
+    return names.filter(isHistory).sort();
+  }
+
+  /** Those from the number `from` on, oldest first. */
+  async points(history: string, from = 0): Promise<Point[]> {
+    const points: Point[] = [];
+    const after = from === 0 ? undefined : beforePoint(history, from);
+    for await (const { name } of this.target.list(`points/${history}/`, after)) {
+      const point = parsePoint(name);
+      if (point !== undefined) points.push(point);
+    }
+    return points.sort((a, b) => a.number - b.number);
+  }
+
+  /** The sizes of the files in a folder, as they are stored. */
+  async sizes(folder: 'packs/' | 'rows/'): Promise<FileTable> {
+    const sizes = new FileTable();
+    for await (const { name, size } of this.target.list(folder)) {
+      const id = idIn(name);
+      if (id !== undefined && !sizes.has(id)) sizes.add(id, size);
+    }
+    return sizes;
+  }
+
+  #keyOf(name: string): Buffer {
+    return deriveKey(this.#key, this.id, name);
+  }
+
+  #keyCheck(): string {
+    return this.#keyOf(FORMAT_FILE).toString('hex', 0, 16);
+  }
+
+  async #open(name: string, sealed: Buffer | undefined, firstIndex: number): Promise<Buffer> {
+    if (sealed === undefined) throw damage(name, 'missing');
+    const { runtime } = this.#connection;
+    const plain = await openSegments(this.#keyOf(name), [sealed, firstIndex], runtime);
+    if (plain === undefined) throw damage(name, 'corrupt');
+    return plain;
+  }
+}

@@ -1,0 +1,94 @@
+/** Writes a primary's files, within its rate and with its lock. */
+import { Throttle } from '../../common/tasks.js';
+import { withNextStep } from '../../model/errors.js';
+import type { KeyRow } from '../../om/state/tables.js';
+import type { SiteSettings } from '../../rpc/api/site-api.js';
+import type { Copy, WriteOptions } from '../format/copy.js';
+import { FileIds } from '../format/names.js';
+import type { Session } from '../session.js';
+import { COPY_LABEL } from '../targets/target.js';
+import { Unreadable } from './unreadable.js';
+
+const MAX_LABELS = 16;
+
+/**
+ * A file is locked for twice `keepMs`, because later points need it too. Bases are at most half of
+ * `keepMs` apart, and the locks are extended after them (spec: O-210).
+ */
+export function lockUntil({ isLocked, keepMs }: SiteSettings, nowMs: number): number | undefined {
+  return isLocked ? nowMs + 2 * keepMs : undefined;
+}
+
+export class Outlet {
+  readonly session: Session;
+  readonly ids: FileIds;
+  readonly unreadable: Unreadable;
+  readonly #throttle: Throttle | undefined;
+  /** The id of this store's copy, and those of the copies that it holds for other stores. */
+  readonly #labels: Set<string>;
+
+  constructor(session: Session) {
+    const { host, deps, site } = session;
+    const { bytesPerSecond } = site.settings;
+    this.session = session;
+    this.ids = new FileIds(deps.runtime.random, host.now, site.base?.startedMs ?? 0);
+    this.unreadable = new Unreadable(deps.runtime.clock);
+    this.#throttle = bytesPerSecond > 0 ? new Throttle(deps.runtime, bytesPerSecond) : undefined;
+    this.#labels = new Set([site.copyId]);
+  }
+
+  /** For each file anew. */
+  get options(): WriteOptions {
+    const { session } = this;
+    return {
+      lockUntilMs: lockUntil(session.site.settings, session.host.now()),
+      label: [...this.#labels].join(','),
+      pace: async (bytes) => {
+        await this.limit(bytes);
+        session.movedBytes += bytes;
+      },
+    };
+  }
+
+  /** Waits until the rate allows these bytes. */
+  async limit(bytes: number): Promise<void> {
+    await this.#throttle?.take(bytes, this.session.signal);
+  }
+
+  /** A store that does not trust its clock could lock a file for years, which nobody can undo. */
+  checkClock(): void {
+    if (!this.session.site.settings.isLocked || !this.session.host.isTimeInDoubt()) return;
+    const next = '`kontiki-objectstore status` says how to settle the time';
+    throw withNextStep(
+      'PreconditionFailed',
+      "no file is locked while the store's time is in doubt",
+      next,
+    );
+  }
+
+  async writePack(copy: Copy, id: string, plain: Buffer): Promise<void> {
+    this.checkClock();
+    await copy.writeBytes(`packs/${id}`, plain, this.options);
+  }
+
+  async writeJson(copy: Copy, name: string, json: string): Promise<void> {
+    this.checkClock();
+    await copy.writeJson(name, json, this.options);
+  }
+
+  /** Stores that copy each other's copies would fill up. A file says which copies it contains. */
+  refuseOwnFile(row: unknown): void {
+    const metadata = (row as KeyRow | undefined)?.attrs?.metadata;
+    const ids = metadata?.find(([name]) => name === COPY_LABEL)?.[1].split(',');
+    if (ids?.includes(this.session.site.copyId)) {
+      const problem = 'this store holds files of its own copy, so the copy would grow without end';
+      const next =
+        "Two stores cannot keep each other's copy. Give one of them another target, and delete " +
+        "the other store's copy from this one";
+      throw withNextStep('InvalidConfiguration', problem, next);
+    }
+    for (const id of ids ?? []) {
+      if (this.#labels.size < MAX_LABELS && /^[0-9a-f]{24}$/.test(id)) this.#labels.add(id);
+    }
+  }
+}

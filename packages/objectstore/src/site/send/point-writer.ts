@@ -1,0 +1,313 @@
+/**
+ * Writes one point (spec: O-202):
+ *
+ * 1. While much is missing, it sends blocks without a pinned view.
+ * 2. It logs the point's number, pins a view, and sends the blocks that the view still needs.
+ * 3. It sends the view's rows, and then the point's own file, which makes the point exist.
+ * 4. It logs that the point is complete.
+ *
+ * A crash or a new leader before step 3 has ended leaves files that no point names, which expire.
+ * The packs among them are recorded, and are not sent again.
+ */
+import { loopSize } from '../../common/loop-size.js';
+import { levelOf } from '../../db/levels.js';
+import type { Reader } from '../../db/types.js';
+import { StoreError, withNextStep } from '../../model/errors.js';
+import { storedSizeOf } from '../../model/segments.js';
+import { BLOCK_PREFIXES, blocksIn } from '../../om/site/carried.js';
+import { storeUsageOf } from '../../om/state/buckets.js';
+import { countersOf } from '../../om/state/counters.js';
+import { storeKeysOf } from '../../om/state/keyring.js';
+import { type LastPoint, NOTES } from '../../om/state/site-tables.js';
+import { BUCKETS } from '../../om/state/tables.js';
+import type { LackingObjects } from '../../rpc/api/site-api.js';
+import { exportRows } from '../exported-rows.js';
+import {
+  COPY_VERSION,
+  type CopiedBlock,
+  type PointHeader,
+  piecesOf,
+  type Row,
+  type RowsFile,
+} from '../format/contents.js';
+import type { Copy } from '../format/copy.js';
+import { FileTable } from '../format/file-table.js';
+import { MAX_NAMED_KEYS, nameRows, ownersOf, type Scan } from '../format/key-names.js';
+import { pointNamed } from '../format/names.js';
+import { unlessDamaged } from '../format/points.js';
+import { flat, indexOf, type Read, type Session, storedPages } from '../session.js';
+import { changedPages, dropUnusedNotes } from './notes.js';
+import type { Outlet } from './outlet.js';
+import { Packer, type Usable } from './packer.js';
+
+/** Deflating a file of rows takes the main thread a few milliseconds. */
+const ROWS_FILE_CHARACTERS = loopSize(512 * 1024, 2048);
+const ROWS_FILES_AT_ONCE = 4;
+/** If the blocks of a view take longer, the view is released until fewer are missing. */
+const PINNED_MS = loopSize(600_000, 5000);
+/** Clients may write faster than the target takes it. The view is then pinned anyway. */
+const MAX_UNPINNED_PASSES = 3;
+
+class TooManyBlocks extends Error {}
+
+/** The rows of a point, on their way into files. */
+class RowsFiles {
+  readonly files: RowsFile[] = [];
+  readonly tables = new Set<string>();
+  /** The bytes that the rows use of each pack. */
+  readonly packs = new FileTable();
+  count = 0;
+  readonly #write: (id: string, json: string) => Promise<void>;
+  readonly #nextId: () => string;
+  readonly #writes: Promise<void>[] = [];
+  #texts: string[] = [];
+  #characters = 0;
+  #keys: [first: string, last: string] = ['', ''];
+
+  constructor(outlet: Outlet, copy: Copy) {
+    this.#nextId = () => outlet.ids.take();
+    this.#write = (id, json) => outlet.writeJson(copy, `rows/${id}`, json);
+  }
+
+  async add(rows: readonly Row[]): Promise<void> {
+    for (const row of rows) {
+      const [key] = row;
+      for (const [, place] of blocksIn<CopiedBlock>(key, row[1])) {
+        if (typeof place === 'string') continue;
+        for (const { pack, start, end } of piecesOf(place)) this.packs.add(pack, end - start);
+      }
+      const text = JSON.stringify(row);
+      this.#keys = [this.#texts.push(text) === 1 ? key : this.#keys[0], key];
+      this.#characters += text.length;
+      this.tables.add(key.slice(0, key.indexOf('/') + 1));
+      this.count++;
+      if (this.#characters >= ROWS_FILE_CHARACTERS) await this.#endFile();
+    }
+  }
+
+  async finish(): Promise<void> {
+    if (this.#texts.length > 0) await this.#endFile();
+    await Promise.all(this.#writes);
+  }
+
+  async settled(): Promise<void> {
+    await Promise.allSettled(this.#writes);
+  }
+
+  async #endFile(): Promise<void> {
+    const id = this.#nextId();
+    const writing = this.#write(id, `[${this.#texts.join(',')}]`);
+    // Its failure is thrown when it is awaited.
+    writing.catch(() => undefined);
+    this.files.push([id, ...this.#keys]);
+    [this.#texts, this.#characters] = [[], 0];
+    if (this.#writes.push(writing) === ROWS_FILES_AT_ONCE) await this.#writes.shift();
+  }
+}
+
+export class PointWriter {
+  /** About how many bytes a base has yet to examine or send. */
+  leftBytes: number | undefined;
+  /** The point needs the notes after this log entry. */
+  notesIndex: number;
+  readonly #outlet: Outlet;
+  readonly #session: Session;
+  readonly #copy: Copy;
+  /** Undefined for a base. */
+  readonly #parent: LastPoint | undefined;
+  readonly #startedMs: number;
+  #isUsable: Usable = () => true;
+  #sizes = new FileTable();
+
+  constructor(outlet: Outlet, copy: Copy, parent: LastPoint | undefined) {
+    const { host } = outlet.session;
+    this.#outlet = outlet;
+    this.#session = outlet.session;
+    this.#copy = copy;
+    this.#parent = parent;
+    this.#startedMs = parent === undefined ? outlet.ids.restart() : host.now();
+    this.notesIndex = parent?.index ?? host.read(indexOf);
+  }
+
+  async write(): Promise<void> {
+    if (this.#parent === undefined) await this.#prepareBase();
+    if (await this.#writePinned(PINNED_MS)) return;
+    const { host, deps } = this.#session;
+    for (let pass = 0; pass < MAX_UNPINNED_PASSES; pass++) {
+      const startedMs = deps.runtime.clock.nowMs();
+      await this.#sendBlocks(changedPages(host.read, this.notesIndex), false);
+      if (deps.runtime.clock.nowMs() - startedMs < PINNED_MS) break;
+    }
+    await this.#writePinned(Number.POSITIVE_INFINITY);
+  }
+
+  /** A base relies on no pack that is not listed, so it repairs and compacts the copy. */
+  async #prepareBase(): Promise<void> {
+    const [session, copy, { ids }] = [this.#session, this.#copy, this.#outlet];
+    const { host, site } = session;
+    const former = site.base && (await copy.readPoint(site.base).catch(unlessDamaged));
+    const unwanted = new FileTable().addAll(former?.sparsePacks ?? []);
+    for (const pack of site.corruptPacks ?? []) unwanted.add(pack);
+    const sizes = await copy.sizes('packs/');
+    this.#sizes = sizes;
+    this.#isUsable = (place) =>
+      ids.isFresh(place[1]) ||
+      piecesOf(place).every(
+        ({ pack, end }) => sizes.get(pack) >= storedSizeOf(end) && !unwanted.has(pack),
+      );
+    for (let pass = 0; pass < MAX_UNPINNED_PASSES; pass++) {
+      await dropUnusedNotes(session);
+      await session.log('startNotes', {});
+      this.notesIndex = host.read(indexOf);
+      this.leftBytes = host.read(storeUsageOf).bytes;
+      await this.#sendBlocks(storedPages(host.read, BLOCK_PREFIXES), false);
+      this.leftBytes = 0;
+      if (host.read((rows) => this.#hasNotes(rows))) return;
+    }
+  }
+
+  #hasNotes(rows: Pick<Reader, 'get'>): boolean {
+    return (rows.get(NOTES, '')?.fromIndex ?? Number.POSITIVE_INFINITY) <= this.notesIndex;
+  }
+
+  async #sendBlocks(pages: AsyncIterable<Row[]>, isPinned: boolean, limitMs = Infinity) {
+    const { clock } = this.#session.deps.runtime;
+    const endMs = clock.nowMs() + limitMs;
+    const packer = new Packer(this.#outlet, this.#copy, this.#isUsable, isPinned);
+    const onBlock = (bytes: number): void => {
+      if (this.leftBytes) this.leftBytes = Math.max(0, this.leftBytes - bytes);
+      if (clock.nowMs() > endMs) throw new TooManyBlocks();
+    };
+    try {
+      for await (const page of pages) {
+        await packer.add(page, onBlock);
+        await this.#session.step();
+      }
+      await packer.finish();
+    } finally {
+      await packer.settled();
+    }
+  }
+
+  /** False if the view's blocks have taken longer than the limit. */
+  async #writePinned(limitMs: number): Promise<boolean> {
+    const { host } = this.#session;
+    using hold = host.holdBlocks();
+    const timeMs = host.now();
+    // Every write that was acknowledged before `timeMs` is applied before this entry is.
+    const { number } = await this.#session.log('beginPoint', {});
+    return await host.read(async (view) => {
+      const atMs = Math.max(timeMs, host.now());
+      const read: Read = (body) => body(view);
+      const hasNotes = this.#hasNotes(view);
+      if (!hasNotes && this.#parent !== undefined) {
+        throw new StoreError('Unavailable', 'too many rows have changed, so a base is written');
+      }
+      try {
+        const pages = hasNotes
+          ? changedPages(read, this.notesIndex)
+          : storedPages(read, BLOCK_PREFIXES);
+        await this.#sendBlocks(pages, true, limitMs);
+      } catch (error) {
+        if (error instanceof TooManyBlocks) return false;
+        throw error;
+      }
+      const { files, lacking } = await this.#sendRows(view);
+      hold[Symbol.dispose]();
+      await this.#complete(view, { number, atMs }, this.#headerOf(view, timeMs, files, lacking));
+      return true;
+    });
+  }
+
+  #pages(read: Read, prefixes?: readonly string[]): AsyncIterable<Row[]> {
+    return this.#parent ? changedPages(read, this.#parent.index) : storedPages(read, prefixes);
+  }
+
+  async #sendRows(view: Reader) {
+    const { host } = this.#session;
+    const read: Read = (body) => body(view);
+    if (storeKeysOf(view).length > 0 && !host.keyring.canSeal(view)) {
+      const problem =
+        "the OM's leader lacks the master key, without which the copy would be useless";
+      throw withNextStep('InvalidConfiguration', problem, 'Start it with that key');
+    }
+    const files = new RowsFiles(this.#outlet, this.#copy);
+    const sample: string[] = [];
+    let count = 0;
+    try {
+      for await (const page of this.#pages(read)) {
+        const rows = await host.read((latest) =>
+          exportRows(page, host.keyring, [view, latest], this.#isUsable),
+        );
+        const keys = rows
+          .filter(([key, row]) =>
+            blocksIn<CopiedBlock>(key, row).some(([, at]) => at === 'lacking'),
+          )
+          .map(([key]) => key);
+        if (keys.length > 0) await this.#session.log('noteAgain', { keys });
+        count += keys.length;
+        sample.push(...keys.slice(0, MAX_NAMED_KEYS - sample.length));
+        await files.add(rows);
+        await this.#session.step();
+      }
+      await files.finish();
+    } finally {
+      await files.settled();
+    }
+    return {
+      files,
+      lacking: count === 0 ? undefined : { count, keys: await this.#name(read, sample) },
+    };
+  }
+
+  /** The row that uses a list is noted too, so that the next point can still name it. */
+  async #name(read: Read, keys: readonly string[]): Promise<string[]> {
+    const pages = (prefixes: readonly string[]) => this.#pages(read, prefixes);
+    const scan: Scan = async function* (prefixes) {
+      for await (const row of flat(pages(prefixes))) {
+        if (prefixes.some((prefix) => row[0].startsWith(prefix))) yield row;
+      }
+    };
+    const owners = await ownersOf(keys, scan);
+    await this.#session.log('noteAgain', { keys: owners });
+    return await nameRows(owners, () => flat(storedPages(read, [BUCKETS.prefix])));
+  }
+
+  #headerOf(view: Reader, timeMs: number, rows: RowsFiles, lacking?: LackingObjects): PointHeader {
+    const { openKeys, leases, deadlines, freedBlocks, ...counters } = countersOf(view);
+    const sparse = new FileTable();
+    for (const pack of this.#parent ? [] : rows.packs.ids()) {
+      if (2 * storedSizeOf(rows.packs.get(pack)) < this.#sizes.get(pack)) sparse.add(pack);
+    }
+    return {
+      version: COPY_VERSION,
+      level: levelOf(view),
+      timeMs,
+      index: indexOf(view),
+      rows: rows.count,
+      files: rows.files,
+      tables: [...rows.tables],
+      packs: rows.packs.toList(),
+      sparsePacks: this.#parent ? undefined : sparse.toList(),
+      counters,
+      settings: this.#session.site.settings,
+      lacking,
+    };
+  }
+
+  async #complete(view: Reader, own: { number: number; atMs: number }, header: PointHeader) {
+    const { site, host } = this.#session;
+    const parent = this.#parent?.number ?? 0;
+    const { file } = pointNamed({
+      ...own,
+      history: site.history ?? '',
+      parent,
+      writtenMs: host.now(),
+    });
+    await this.#outlet.writeJson(this.#copy, file, JSON.stringify(header));
+    const { timeMs, index, rows, lacking } = header;
+    const notes = view.get(NOTES, '')?.total ?? 0;
+    const facts = { number: own.number, file, parent, index, timeMs, rows, notes, lacking };
+    await this.#session.log('completePoint', { point: { ...facts, startedMs: this.#startedMs } });
+  }
+}
