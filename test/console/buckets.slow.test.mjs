@@ -82,6 +82,7 @@ test('the object store: the settings of a bucket, and the safe actions', options
   await role('link', 'Nodes').click();
   await act('Maintenance');
   await see('In maintenance until');
+  await role('link', 'Internals').click();
   await role('region', 'Members').getByText('Leader').nth(1).waitFor();
   await assertFitsPhone(page);
   assert.deepEqual(problems, []);

@@ -70,7 +70,7 @@ async function hostileNames(window, store) {
   assert.equal(String(await downloaded(window, `Download ${keys[2]}`)), keys[2]);
   await role('link', 'cod\\u202egpj.exe').waitFor();
   await assertFitsPhone(page);
-  await page.getByLabel('Search by prefix').fill('<img');
+  await page.getByLabel('Search in names').fill('<img');
   await role('link', 'image.svg').waitFor({ state: 'hidden' });
   for (const name of [`${MARKUP}/`, '../', 'x']) await role('link', name).click();
   await role('region', 'Details').getByText(MARKUP, { exact: true }).waitFor();
@@ -102,7 +102,15 @@ test('the object store: files, hostile names, a lost node, a revoked key', optio
     await role('link', 'Overview').click();
     await see('3 of 3');
     await victim.kill();
-    await role('row', new RegExp(`^${victim.address} (No heartbeat|Stale|Dead)`)).waitFor();
+    await role('row', new RegExp(`${victim.address} (No heartbeat|Stale|Dead)`)).waitFor();
+    await see('on 2 of 3 servers');
+    await window.inspect('overview-of-three');
+    await role('link', /^What \w+ means$/)
+      .first()
+      .click();
+    await role('region', 'What to do').getByText('The manual has the steps').waitFor();
+    await window.inspect('finding');
+    await role('link', 'Internals').click();
     await see(/^Under-replicated$/);
     await role('link', 'Nodes').click();
     await role('region', victim.address)
@@ -163,7 +171,7 @@ test('the object store: a repair, and the actions on a datanode', options, async
   await role('region', spare.address).waitFor();
   await act(leaving, 'Decommission');
   await role('region', leaving.address).getByText('Decommissioning').waitFor();
-  await role('link', 'Overview').click();
+  await role('link', 'Internals').click();
   const progress = role('progressbar', 'Copied in all');
   await eventually('progress', async () => (await progress.getAttribute('value')) > 0, WAIT_MS);
   await see(`copied to ${spare.address}`);
@@ -171,7 +179,7 @@ test('the object store: a repair, and the actions on a datanode', options, async
   await assertFitsPhone(page);
 
   await act(leaving, 'Recommission');
-  await role('link', 'Overview').click();
+  await role('link', 'Internals').click();
   await see('0 under-replicated');
   assert.deepEqual(problems, []);
 });

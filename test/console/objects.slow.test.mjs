@@ -54,7 +54,7 @@ async function addFolders(t, { page, press, see, submit, inspect }) {
   mkdirSync(`${folder}/trip/day`, { recursive: true });
   for (const name of ['a.txt', 'day/b.txt']) writeFileSync(`${folder}/trip/${name}`, name);
   await press('New folder');
-  await page.getByLabel('Name').fill(MARKUP);
+  await page.getByRole('textbox', { name: 'Name', exact: true }).fill(MARKUP);
   await submit();
   for (const isAgain of [false, true]) {
     const [chooser] = await Promise.all([

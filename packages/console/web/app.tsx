@@ -14,6 +14,8 @@ import { finishSignIn, isSigningIn } from './sign-in.js';
 import { useShared } from './state.js';
 import { AuditPage } from './store/audit.js';
 import { BucketsPage } from './store/buckets.js';
+import { FindingPage } from './store/finding.js';
+import { InternalsPage } from './store/internals.js';
 import { NodesPage } from './store/nodes.js';
 import { BatchTray } from './store/objects/batches.js';
 import { BrowserPage } from './store/objects/browser.js';
@@ -44,7 +46,12 @@ const SECTIONS: Record<ConsoleInfo['kind'], readonly Section[]> = {
     { label: 'Timeline', icon: 'clock', pages: { timeline: TimelinePage } },
   ],
   store: [
-    { label: 'Overview', icon: 'pulse', isOffered: seesCluster, pages: { overview: OverviewPage } },
+    {
+      label: 'Overview',
+      icon: 'pulse',
+      isOffered: seesCluster,
+      pages: { overview: OverviewPage, finding: FindingPage },
+    },
     {
       label: 'Buckets',
       icon: 'bucket',
@@ -99,6 +106,12 @@ const SECTIONS: Record<ConsoleInfo['kind'], readonly Section[]> = {
       icon: 'key',
       isOffered: ({ permissions }, may) => permissions.manageKeys || may('listOwnAccounts'),
       pages: { keys: KeysPage },
+    },
+    {
+      label: 'Internals',
+      icon: 'groups',
+      isOffered: seesCluster,
+      pages: { internals: InternalsPage },
     },
   ],
 };

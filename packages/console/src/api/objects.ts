@@ -4,6 +4,8 @@ import type { RetentionMode } from './settings.js';
 /** `revision` is that of the object as the page has read it. */
 export type ObjectChange = { readonly bucket: string; readonly key: string } & (
   | { readonly action: 'restore'; readonly versionId: string }
+  /** Copies the object to the key `to`, which must be free, and then deletes it. */
+  | { readonly action: 'rename'; readonly to: string }
   | {
       readonly action: 'setTags';
       readonly revision: string;
@@ -21,10 +23,13 @@ export type ObjectChange = { readonly bucket: string; readonly key: string } & (
 
 /** One step of a deletion or an undeletion. The page repeats it with `next` as its `cursor`. */
 export interface BatchRequest {
-  /** `hide` is a deletion that is refused unless the bucket keeps the versions. */
-  readonly action: 'delete' | 'hide' | 'undelete';
+  /**
+   * `hide` is a deletion that is refused unless the bucket keeps the versions. `purge` deletes all
+   * versions and delete markers, and `empty` does that in the whole bucket.
+   */
+  readonly action: 'delete' | 'hide' | 'undelete' | 'purge' | 'empty';
   readonly bucket: string;
-  /** A key, or with a final slash a folder and all below it. */
+  /** A key, or with a final slash a folder and all below it. Empty only for `empty`. */
   readonly path: string;
   readonly cursor?: string | undefined;
 }

@@ -56,6 +56,25 @@ export interface LifecycleRule extends EditableRule {
   readonly isEditable: boolean;
 }
 
+/** Lets the pages of other sites use the bucket. */
+export interface CorsRule {
+  readonly id?: string;
+  readonly allowedOrigins: readonly string[];
+  readonly allowedMethods: readonly string[];
+  readonly allowedHeaders: readonly string[];
+  readonly exposeHeaders: readonly string[];
+  readonly maxAgeSeconds?: number;
+}
+
+/** Sends events to a webhook. An empty prefix or suffix fits every key. */
+export interface EventRule {
+  readonly webhook: string;
+  /** Such as `s3:ObjectCreated:*`. */
+  readonly events: readonly string[];
+  readonly prefix: string;
+  readonly suffix: string;
+}
+
 export interface Setting<Value> {
   readonly value: Value;
   readonly canChange: boolean;
@@ -77,6 +96,9 @@ export interface BucketSettings {
   readonly quota: Setting<BucketQuota> | null;
   /** The policy of new objects, such as `rs-2-1`. Its value is null if it is the cluster's. */
   readonly redundancy?: Setting<string | null> | null;
+  readonly cors?: Setting<readonly CorsRule[]> | null;
+  readonly events?: Setting<readonly EventRule[]> | null;
+  readonly tags?: Setting<readonly (readonly [string, string])[]> | null;
 }
 
 /** Each changes one setting, and of the lifecycle one rule. */
@@ -91,6 +113,11 @@ export type SettingChange =
   | { readonly action: 'setLock'; readonly defaultRetention: DefaultRetention | null }
   | { readonly action: 'setEncryption'; readonly isEncrypted: boolean }
   | { readonly action: 'setRedundancy'; readonly policy: string | null }
+  | { readonly action: 'setCors'; readonly rules: readonly CorsRule[] }
+  | { readonly action: 'addEventRule'; readonly rule: EventRule }
+  /** `index` is the place of the rule in the setting's value. */
+  | { readonly action: 'deleteEventRule'; readonly index: number }
+  | { readonly action: 'setTags'; readonly tags: readonly (readonly [string, string])[] }
   | { readonly action: 'setQuota'; readonly quota: BucketQuota };
 
 export interface SettingRequest {

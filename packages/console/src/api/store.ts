@@ -14,6 +14,8 @@ export type NodeHealth = 'healthy' | 'silent' | 'stale' | 'dead';
 
 export interface DiskStatus {
   readonly path: string;
+  /** The same for the disks of a node that are folders on one drive. */
+  readonly drive?: string;
   /** Absent if its node runs 0.2.0 or earlier. */
   readonly state?: 'healthy' | 'slow' | 'read-only' | 'hung' | 'failing' | 'absent';
   readonly capacityBytes: number;
@@ -71,6 +73,8 @@ export interface ContainerStatus {
     readonly address: string;
     /** Present if it is a shard: its number, from 1. */
     readonly shard?: number;
+    /** The path of its disk, on a node that has several. */
+    readonly disk?: string;
     /** `leaving`: intact, but it does not count, because its node is being decommissioned. */
     readonly state: 'ok' | 'leaving' | 'unreachable' | 'corrupt';
   }[];
@@ -115,6 +119,25 @@ export interface StorageStatus {
   readonly repairs: readonly RepairStatus[];
   readonly balancer?: BalancerStatus;
   readonly redundancy?: RedundancyStatus;
+  /** About how many more bytes of objects fit, with the cluster's redundancy. */
+  readonly usableBytes?: number;
+}
+
+/** A redundancy policy that the nodes and drives of the cluster can hold. */
+export interface RedundancyChoice {
+  readonly policy: string;
+  /** It is the policy of the cluster. */
+  readonly isDefault: boolean;
+  /** The bytes on the drives for each byte of an object. */
+  readonly spaceFactor: number;
+  /** How many nodes, or how many drives, may be lost. */
+  readonly survives: { readonly nodes: number; readonly disks: number };
+}
+
+/** What the manual says about all findings with one code. */
+export interface FindingHelp {
+  readonly meaning: string;
+  readonly remedy: string;
 }
 
 /** A part is null if its service does not reply; `findings` then says why. */
@@ -183,6 +206,19 @@ export interface BucketSummary {
   readonly canWrite: boolean;
 }
 
+/** A bucket, or with a prefix one of its folders. */
+export interface Place {
+  readonly bucket: string;
+  readonly prefix: string;
+}
+
+export interface BucketListing extends Page<BucketSummary> {
+  /** The access key may not list buckets, so there are no items. */
+  readonly isRefused?: boolean;
+  /** What the key's policies name and let it list, apart from the buckets among the items. */
+  readonly places?: readonly Place[];
+}
+
 /** A bucket beside its keys. Another user's has no owner, age and usage. */
 export type VisibleBucket = Pick<BucketSummary, 'name' | 'versioning' | 'isPublic' | 'canWrite'> &
   Partial<BucketSummary> & {
@@ -204,6 +240,8 @@ export interface ObjectListing extends Page<ObjectSummary> {
   readonly bucket: VisibleBucket;
   /** The common prefixes, each ending in a slash. */
   readonly folders: readonly string[];
+  /** Present if a search or an order has covered only this many of the folder's first entries. */
+  readonly limitedTo?: number;
 }
 
 export interface ObjectReport {
@@ -215,6 +253,8 @@ export interface ObjectReport {
         /** Empty if the access key may not list the bucket. */
         readonly owner: string;
         readonly contentType: string | null;
+        /** The other stored headers, such as `content-encoding`. */
+        readonly headers?: readonly (readonly [string, string])[];
         readonly metadata: readonly (readonly [string, string])[];
         readonly tags: readonly (readonly [string, string])[];
         /** Whose key it is encrypted with, if any: the store's (SSE-S3) or a client's (SSE-C). */

@@ -19,6 +19,11 @@ const LIST = {
   limit: count(1, 1000, 100),
   versions: queryFlag,
   deleted: queryFlag,
+  search: prefix,
+  order: v.optional(
+    v.picklist(['name', 'nameDescending', 'newest', 'oldest', 'largest', 'smallest']),
+    'name',
+  ),
 };
 const NEW_BUCKET = v.strictObject({ name, isVersioned: flag, redundancy: v.optional(name) });
 const RETENTION = v.strictObject({
@@ -27,6 +32,7 @@ const RETENTION = v.strictObject({
 });
 const CHANGE = v.variant('action', [
   v.strictObject({ action: v.literal('restore'), ...key, versionId: name }),
+  v.strictObject({ action: v.literal('rename'), ...key, to: name }),
   v.strictObject({
     action: v.literal('setTags'),
     ...seen,
@@ -41,13 +47,16 @@ const CHANGE = v.variant('action', [
     confirm: flag,
   }),
 ]);
-// The path cannot be empty: a request that has lost it must not delete the whole bucket.
-const BATCH = v.strictObject({
-  action: v.picklist(['delete', 'hide', 'undelete']),
-  bucket: name,
-  path: name,
-  cursor,
-});
+const BATCH = v.variant('action', [
+  // The path cannot be empty: a request that has lost it must not delete the whole bucket.
+  v.strictObject({
+    action: v.picklist(['delete', 'hide', 'undelete', 'purge']),
+    bucket: name,
+    path: name,
+    cursor,
+  }),
+  v.strictObject({ action: v.literal('empty'), bucket: name, cursor }),
+]);
 
 export const OBJECT_ROUTES: Routes = {
   'GET /api/store/buckets': withAccount((account, call) => {
@@ -62,7 +71,7 @@ export const OBJECT_ROUTES: Routes = {
   ),
   'GET /api/store/objects': withAccount((account, call) => account.listObjects(call.query(LIST))),
   'POST /api/store/objects': withBody(BATCH, (account, batch) =>
-    offered(account.changeBatch?.(batch)),
+    offered(account.changeBatch?.({ path: '', ...batch })),
   ),
   'GET /api/store/object': withAccount((account, call) => account.describeObject(call.query(key))),
   'POST /api/store/object': withBody(CHANGE, (account, change) => {

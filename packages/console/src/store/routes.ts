@@ -4,6 +4,7 @@ import { App, type Backend } from '../server/app.js';
 import { type Connection, name } from '../server/call.js';
 import type { RequestHandler } from '../server/listen.js';
 import { clusterRoutes } from './cluster-routes.js';
+import { guidanceRoutes } from './guidance-routes.js';
 import { OBJECT_ROUTES } from './object-routes.js';
 import { servedOf } from './served.js';
 import { LOOKUP_TIMEOUT_MS, StoreSession } from './session.js';
@@ -48,6 +49,7 @@ export function storeBackend(options: StoreConsoleOptions): Backend<StoreSession
     },
     routes: {
       ...clusterRoutes(options),
+      ...guidanceRoutes(store),
       ...OBJECT_ROUTES,
       ...settingsRoutes(),
       ...SNAPSHOT_ROUTES,

@@ -23,12 +23,20 @@ const capitalized = (word: unknown): string | undefined =>
   typeof word === 'string' ? word.replace(/^./, (first) => first.toUpperCase()) : undefined;
 const byAction = (fallback: string) => (input: Input) => capitalized(input['action']) ?? fallback;
 
-/** Null marks what every open page repeats by itself. Only its refusal is reported. */
+const BATCHES = new Map<unknown, string>([
+  ['undelete', 'UndeleteObjects'],
+  ['empty', 'EmptyBucket'],
+]);
+
+/** Null marks what a page asks for by itself. Only its refusal is reported. */
 export const ACTIONS: Readonly<Record<string, string | null | ((input: Input) => string)>> = {
   'GET /api/info': null,
   'GET /api/providers': null,
   'GET /api/session': null,
   'GET /api/store/status': null,
+  'GET /api/store/endpoint': null,
+  'GET /api/store/finding': null,
+  'GET /api/store/redundancies': null,
   'POST /api/session': 'Login',
   'DELETE /api/session': 'Logout',
   'POST /api/sign-in': 'BeginSignIn',
@@ -40,8 +48,7 @@ export const ACTIONS: Readonly<Record<string, string | null | ((input: Input) =>
   'POST /api/store/buckets': 'PutBucket',
   'DELETE /api/store/buckets': 'DeleteBucket',
   'GET /api/store/objects': 'ListObjectsV2',
-  'POST /api/store/objects': ({ action }) =>
-    action === 'undelete' ? 'UndeleteObjects' : 'DeleteMultipleObjects',
+  'POST /api/store/objects': ({ action }) => BATCHES.get(action) ?? 'DeleteMultipleObjects',
   'GET /api/store/object': 'HeadObject',
   'POST /api/store/object': (input) =>
     `${byAction('Change')(input)}Object`.replace(/^Set(.*)Object$/, 'PutObject$1'),

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { ConfirmationRequired, ConsoleError } from '../errors.js';
 import type { Backend } from '../server/app.js';
-import { name } from '../server/call.js';
+import { name, prefix } from '../server/call.js';
 import type { StoreSession } from './session.js';
 
 /** The store checks the ranges, and says what they are. */
@@ -31,6 +31,18 @@ const defaultRetention = v.nullable(
 const quota = v.strictObject({ bytes: v.nullable(whole), objects: v.nullable(whole) });
 const versioning = v.picklist(['enabled', 'suspended']);
 
+const words = v.array(name);
+const corsRule = v.strictObject({
+  id: v.exactOptional(v.pipe(v.string(), v.maxLength(255))),
+  allowedOrigins: words,
+  allowedMethods: words,
+  allowedHeaders: words,
+  exposeHeaders: words,
+  maxAgeSeconds: v.exactOptional(v.pipe(whole, v.maxValue(2 ** 31 - 1))),
+});
+const eventRule = v.strictObject({ webhook: name, events: words, prefix, suffix: prefix });
+const tags = v.array(v.strictTuple([v.string(), v.string()]));
+
 const REQUEST = v.strictObject({
   bucket: name,
   revision: name,
@@ -48,6 +60,10 @@ const REQUEST = v.strictObject({
     v.strictObject({ action: v.literal('setLock'), defaultRetention }),
     v.strictObject({ action: v.literal('setEncryption'), isEncrypted: v.boolean() }),
     v.strictObject({ action: v.literal('setRedundancy'), policy: v.nullable(name) }),
+    v.strictObject({ action: v.literal('setCors'), rules: v.array(corsRule) }),
+    v.strictObject({ action: v.literal('addEventRule'), rule: eventRule }),
+    v.strictObject({ action: v.literal('deleteEventRule'), index: whole }),
+    v.strictObject({ action: v.literal('setTags'), tags }),
     v.strictObject({ action: v.literal('setQuota'), quota }),
   ]),
 });

@@ -7,12 +7,14 @@ import type { BucketSettings, SettingRequest } from '../api/settings.js';
 import type { SnapshotSource } from '../api/snapshots.js';
 import type {
   AccessKeySummary,
-  BucketSummary,
+  BucketListing,
+  FindingHelp,
   NodeAction,
   ObjectListing,
   ObjectPlacement,
   ObjectReport,
   Page,
+  RedundancyChoice,
   StoreStatus,
 } from '../api/store.js';
 import type { UserSource } from '../api/users.js';
@@ -40,6 +42,10 @@ export interface ListQuery {
   readonly versions: boolean;
   /** Lists only the newest version of each key, also if that is a delete marker. */
   readonly deleted?: boolean;
+  /** Only the entries that have this in their names, in either case. */
+  readonly search?: string;
+  /** Default: `name`. */
+  readonly order?: 'name' | 'nameDescending' | 'newest' | 'oldest' | 'largest' | 'smallest';
 }
 
 export interface UploadRequest extends Omit<ObjectName, 'versionId'> {
@@ -80,7 +86,10 @@ export type NewAccessKey = Omit<
   | 'name'
   | 'expiresMs'
   | 'policies'
->;
+> & {
+  /** The key gets a policy for its `buckets`, if they belong to another user. */
+  readonly grantsBuckets?: boolean;
+};
 
 /**
  * The store as one access key sees it. The console checks `permissions` before it calls the methods
@@ -108,8 +117,11 @@ export interface StoreAccount {
   changeNode(nodeId: string, action: NodeAction): Promise<void>;
   /** Resolves to a sentence that says what happened. */
   operate?(operation: StoreOperation): Promise<string>;
+  listRedundancies?(): Promise<readonly RedundancyChoice[]>;
+  /** Undefined for an unknown code. */
+  explainFinding?(code: string): FindingHelp | undefined;
 
-  listBuckets(prefix: string, cursor: string | undefined): Promise<Page<BucketSummary>>;
+  listBuckets(prefix: string, cursor: string | undefined): Promise<BucketListing>;
   /** Without `redundancy`, the bucket follows the policy of the cluster. */
   createBucket(name: string, isVersioned: boolean, redundancy?: string): Promise<void>;
   deleteBucket(name: string): Promise<void>;
@@ -157,6 +169,8 @@ export interface StoreSource {
   ): Promise<{ readonly account: StoreAccount; readonly scope: string | undefined } | undefined>;
   /** Whether shared links have a configured address, which browsers reach from anywhere. */
   readonly hasPublicGateway?: boolean;
+  /** The URL of the S3 gateway, given the name under which a browser reaches this machine. */
+  readonly gatewayUrlFor?: ((hostname: string) => string) | undefined;
   listProviders?(): Promise<readonly LoginProvider[]>;
   /** The browser keeps `sealed`, and goes to `url`. */
   beginSignIn?(

@@ -1,16 +1,14 @@
 import { pipeline } from 'node:stream/promises';
 import * as v from 'valibot';
 import type { Preview } from '../api/objects.js';
-import { ConsoleError } from '../errors.js';
 import { type Call, name, prefix } from '../server/call.js';
 import { attachmentOf, previewKindOf, sendAttachment, sendPreview } from './content.js';
+import { FairShares } from './fair-shares.js';
 import { object } from './object-routes.js';
 import { offered, type StoreSession } from './session.js';
 import type { StoreSource } from './source.js';
 import { endedLink, type Scope, Tickets } from './tickets.js';
 
-/** Of each kind at a time. Shared links have their own, since anybody may hold one. */
-const LIMITS = { transfers: 8, archives: 2, 'shared downloads': 32 };
 const MAX_SHARE_SECONDS = 7 * 86_400;
 
 const UPLOAD = { bucket: name, key: name, replace: v.optional(v.picklist(['true', 'false'])) };
@@ -27,7 +25,7 @@ const SHARE = v.strictObject({
 });
 
 /** Behind a proxy or a published port, the node cannot know where browsers reach its gateway. */
-function isDirect({ request, connection }: Call, baseUrl: string): boolean {
+export function isDirect({ request, connection }: Call, baseUrl: string): boolean {
   const { port, protocol } = new URL(baseUrl);
   const isOwnPort = Number(port || (protocol === 'https:' ? 443 : 80)) === request.socket.localPort;
   return isOwnPort && (connection.forwardedFor ?? connection.forwardedProto) === undefined;
@@ -37,7 +35,10 @@ function isDirect({ request, connection }: Call, baseUrl: string): boolean {
 export class Transfers {
   readonly #store: StoreSource;
   readonly #tickets: Tickets;
-  readonly #free = { ...LIMITS };
+  readonly #transfers = new FairShares('transfers', { total: 64, perUser: 8 });
+  readonly #archives = new FairShares('archives', { total: 8, perUser: 2 });
+  /** Anybody may hold a shared link, so its downloads do not take the places of its user. */
+  readonly #shared = new FairShares('shared downloads', { total: 64, perUser: 32 });
 
   constructor(store: StoreSource) {
     this.#store = store;
@@ -49,20 +50,22 @@ export class Transfers {
     const account = await session.account(call.connection);
     const contentType = call.request.headers['content-type'];
     const request = { bucket, key, contentType, body: call.body, replace: replace === 'true' };
-    await this.#limited('transfers', () => account.upload(request, call.signal));
+    await this.#transfers.run(account.user, () => account.upload(request, call.signal));
   }
 
   async prepareDownload(call: Call, session: StoreSession): Promise<{ url: string }> {
     const object = await call.json(OBJECT);
     const account = await session.account(call.connection);
-    await this.#limited('transfers', () => account.download(object, call.signal));
+    await this.#transfers.run(account.user, () => account.download(object, call.signal));
     return await this.#tickets.issue(session, account, { kind: 'download', object });
   }
 
   async prepareArchive(call: Call, session: StoreSession): Promise<{ url: string }> {
     const selection = await call.json(SELECTION);
     const account = await session.account(call.connection);
-    await this.#limited('archives', () => offered(account.openArchive?.(selection, call.signal)));
+    await this.#archives.run(account.user, () =>
+      offered(account.openArchive?.(selection, call.signal)),
+    );
     return await this.#tickets.issue(session, account, { kind: 'archive', selection });
   }
 
@@ -71,7 +74,7 @@ export class Transfers {
     const account = await session.account(call.connection);
     const kind = previewKindOf(
       object.key,
-      await this.#limited('transfers', () => account.download(object, call.signal)),
+      await this.#transfers.run(account.user, () => account.download(object, call.signal)),
     );
     return {
       kind,
@@ -102,12 +105,12 @@ export class Transfers {
     if (scope.kind !== 'archive') {
       const content = await account.download(scope.object, call.signal);
       const send = scope.kind === 'preview' ? sendPreview : sendAttachment;
-      return await this.#limited('transfers', () => send(call, scope.object.key, content));
+      return await this.#transfers.run(account.user, () => send(call, scope.object.key, content));
     }
     const { bucket, prefix, names } = scope.selection;
     const { zipOf } = await import('./archive.js');
     const entries = await offered(account.openArchive?.(scope.selection, call.signal));
-    await this.#limited('archives', () => {
+    await this.#archives.run(account.user, () => {
       const path = `${bucket}/${prefix}${names.length === 1 ? names[0] : ''}`;
       call.response.writeHead(200, attachmentOf(`${path.replace(/\/$/, '')}.zip`));
       return pipeline(zipOf(entries, prefix), call.response);
@@ -118,22 +121,6 @@ export class Transfers {
     const [account, scope] = await this.#tickets.redeem(call);
     if (scope.kind !== 'share') throw endedLink();
     const content = await account.download(scope.object, call.signal);
-    await this.#limited('shared downloads', () => sendAttachment(call, scope.object.key, content));
-  }
-
-  async #limited<Result>(
-    kind: keyof typeof LIMITS,
-    transfer: () => Promise<Result>,
-  ): Promise<Result> {
-    if (this.#free[kind] === 0) {
-      const what = `The console already runs ${LIMITS[kind]} ${kind}`;
-      throw new ConsoleError('TooManyRequests', `${what}. Try again later, or use an S3 client.`);
-    }
-    this.#free[kind]--;
-    try {
-      return await transfer();
-    } finally {
-      this.#free[kind]++;
-    }
+    await this.#shared.run(account.user, () => sendAttachment(call, scope.object.key, content));
   }
 }

@@ -29,6 +29,7 @@ const NEW_KEY = v.strictObject({
   isAdmin: offByDefault,
   isReadOnly: offByDefault,
   buckets: v.optional(v.nullable(v.pipe(v.array(name), v.minLength(1))), null),
+  grantsBuckets: offByDefault,
 });
 const QUESTION = v.strictObject({
   accessKeyId: optionalName,

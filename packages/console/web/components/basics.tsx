@@ -3,6 +3,7 @@ import { useEffect } from 'preact/hooks';
 import type { Finding } from '../../src/api/common.js';
 import type { Resource } from '../api.js';
 import { capitalized, visible } from '../format.js';
+import { link } from '../router.js';
 import { Icon, type IconName } from './icon.js';
 
 export type Tone = 'good' | 'warning' | 'error' | 'accent' | 'neutral';
@@ -160,7 +161,11 @@ export const Findings = ({ findings }: { findings: readonly Finding[] }) =>
             <p>
               Next: <Prose text={next} />
             </p>
-            {code && <p>See docs/objectstore/findings.md#{code.toLowerCase()} in the manual.</p>}
+            {code && (
+              <p>
+                <a href={link('finding', { code })}>What {code} means</a>
+              </p>
+            )}
           </div>
         </li>
       ))}
@@ -168,7 +173,7 @@ export const Findings = ({ findings }: { findings: readonly Finding[] }) =>
   );
 
 /** Text with commands in backquotes. */
-const Prose = ({ text }: { text: string }) => (
+export const Prose = ({ text }: { text: string }) => (
   <bdi>
     {visible(text)
       .split('`')

@@ -213,6 +213,29 @@ export const Check = (props: {
   </label>
 );
 
+/** The form gets the value of each box that is ticked. */
+export const Checks = (props: {
+  label: string;
+  name: string;
+  options: readonly (readonly [value: string, text: string])[];
+  values: readonly string[];
+}) => (
+  <fieldset class="picker">
+    <legend>{props.label}</legend>
+    {props.options.map(([value, text]) => (
+      <label key={value} class="check">
+        <input
+          type="checkbox"
+          name={props.name}
+          value={value}
+          defaultChecked={props.values.includes(value)}
+        />
+        {text}
+      </label>
+    ))}
+  </fieldset>
+);
+
 export function Copyable({ label, value }: { label: string; value: string }) {
   const input = useRef<HTMLInputElement>(null);
   const [text, setText] = useState('Copy');

@@ -11,6 +11,7 @@ const PATHS = {
   download: 'M12 4v12M7 11l5 5 5-5M4 20h16',
   share: 'M10 14l4-4M11 7l2-2a4 4 0 0 1 6 6l-2 2M13 17l-2 2a4 4 0 0 1-6-6l2-2',
   trash: 'M4 7h16M9 7V4h6v3M6 7l1 13h10l1-13',
+  pencil: 'M4 20l1-5L16 4l4 4L9 19zM14 6l4 4',
   plus: 'M12 5v14M5 12h14',
   close: 'M6 6l12 12M18 6 6 18',
   check: 'M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18M8 12l3 3 5-6',

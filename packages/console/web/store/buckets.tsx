@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import type { BucketSummary, Page, VisibleBucket } from '../../src/api/store.js';
+import type { BucketListing, BucketSummary, Place, VisibleBucket } from '../../src/api/store.js';
 import { request, useResource } from '../api.js';
 import {
   Badge,
@@ -18,6 +18,7 @@ import { Icon } from '../components/icon.js';
 import { Pager, usePaging } from '../components/pager.js';
 import { bytes, count, date } from '../format.js';
 import { link, type PageProps } from '../router.js';
+import { emptyBucket } from './objects/batches.js';
 import { RedundancyField } from './settings/redundancy.js';
 
 function createBucket(isAdmin: boolean): void {
@@ -79,7 +80,14 @@ function deleteBucket(name: string): void {
   };
   dialog.set({
     title: `Delete the bucket ${name}?`,
-    body: <p>Only an empty bucket can be deleted.</p>,
+    body: (
+      <>
+        <p>Only an empty bucket can be deleted. Earlier versions and delete markers count too.</p>
+        <div class="chips">
+          <Button label="Empty the bucket" onClick={() => emptyBucket(name)} />
+        </div>
+      </>
+    ),
     action: { label: 'Delete bucket', isDangerous: true, run },
   });
 }
@@ -92,17 +100,42 @@ export const BucketTraits = ({ bucket }: { bucket: VisibleBucket }) => (
   </span>
 );
 
+function NoBucket({ isSearch, isRefused }: { isSearch: boolean; isRefused: boolean }) {
+  if (isSearch || !isRefused)
+    return <Empty icon="bucket" title={isSearch ? 'No bucket matches' : 'No buckets yet'} />;
+  return (
+    <Empty icon="bucket" title="This access key may not list buckets">
+      If you know the name of a bucket, choose “Go to a folder”. Otherwise ask an administrator.
+    </Empty>
+  );
+}
+
+const Places = ({ places }: { places: readonly Place[] }) => (
+  <Table head={['Shared with you']}>
+    {places.map(({ bucket, prefix }) => (
+      <tr key={`${bucket}/${prefix}`}>
+        <td class="wide">
+          <a class="entry" href={link('browse', { bucket, prefix })}>
+            <Icon name={prefix ? 'folder' : 'bucket'} />
+            <Name text={prefix ? `${bucket}/${prefix}` : bucket} />
+          </a>
+        </td>
+      </tr>
+    ))}
+  </Table>
+);
+
 export function BucketsPage({ permissions }: PageProps) {
   const [prefix, setPrefix] = useState('');
   const paging = usePaging<string>(prefix);
-  const resource = useResource<Page<BucketSummary>>('store/buckets', {
+  const resource = useResource<BucketListing>('store/buckets', {
     prefix,
     cursor: paging.cursor,
   });
   return (
     <>
       <Header title="Buckets">
-        {resource.error?.status === 403 && <Button label="Go to a folder" onClick={openFolder} />}
+        {resource.data?.isRefused && <Button label="Go to a folder" onClick={openFolder} />}
         {permissions.createBuckets && (
           <button
             type="button"
@@ -119,19 +152,18 @@ export function BucketsPage({ permissions }: PageProps) {
         aside={<Search label="Search by prefix" value={prefix} onInput={setPrefix} />}
       >
         <Loaded resource={resource}>
-          {({ items, next }) => (
+          {({ items, next, isRefused, places = [] }) => (
             <div>
-              {items.length === 0 ? (
-                <Empty
-                  icon="bucket"
-                  title={prefix === '' ? 'No buckets yet' : 'No bucket matches'}
-                />
-              ) : (
+              {places.length > 0 && <Places places={places} />}
+              {items.length > 0 && (
                 <Table head={['Name', 'Owner', '@Created', '#Objects', '#Size', '_Actions']}>
                   {items.map((bucket) => (
                     <BucketRow key={bucket.name} bucket={bucket} />
                   ))}
                 </Table>
+              )}
+              {items.length + places.length === 0 && (
+                <NoBucket isSearch={prefix !== ''} isRefused={isRefused === true} />
               )}
               <Pager paging={paging} next={next} />
             </div>

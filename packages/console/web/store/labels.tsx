@@ -62,10 +62,10 @@ export const ContainerHealth = ({
 export const Replicas = ({ container: { replicas } }: { container: ContainerStatus }) => (
   <span class="chips">
     {replicas.length === 0 && 'None is known'}
-    {replicas.map(({ address, shard, state }) => (
-      <Badge key={`${address} ${shard}`} tone={REPLICA[state]}>
+    {replicas.map(({ address, disk, shard, state }) => (
+      <Badge key={`${address} ${disk} ${shard}`} tone={REPLICA[state]}>
         <Name
-          text={[address, shard && `shard ${shard}`, state !== 'ok' && state]
+          text={[address, disk, shard && `shard ${shard}`, state !== 'ok' && state]
             .filter(Boolean)
             .join(', ')}
         />

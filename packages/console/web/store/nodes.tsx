@@ -1,22 +1,10 @@
 import type { DatanodeStatus, DiskStatus, NodeAction, StoreReport } from '../../src/api/store.js';
 import { request, useResource } from '../api.js';
-import {
-  Badge,
-  Bar,
-  Button,
-  Card,
-  Empty,
-  Findings,
-  Header,
-  Loaded,
-  Name,
-  Table,
-} from '../components/basics.js';
+import { Badge, Bar, Button, Card, Findings, Header, Loaded, Name } from '../components/basics.js';
 import { dialog } from '../components/dialog.js';
-import { bytes, capitalized, count, date, duration, plural, visible } from '../format.js';
+import { bytes, capitalized, date, duration, plural, visible } from '../format.js';
 import type { PageProps } from '../router.js';
-import { Members, NodeState } from './labels.js';
-import { MemberTable } from './members.js';
+import { NodeState } from './labels.js';
 import { emptyDisk, keepDisk, pause, resume } from './operate.js';
 
 const EFFECTS: Record<NodeAction, readonly [question: string, result: string]> = {
@@ -59,9 +47,6 @@ export function NodesPage({ permissions }: PageProps) {
                 <Datanode key={node.id} node={node} canChange={permissions.changeCluster} />
               ))}
             </div>
-            {report.members?.length ? <MemberTable members={report.members} /> : null}
-            <Services report={report} />
-            <Pipelines report={report} />
           </>
         )}
       </Loaded>
@@ -70,8 +55,7 @@ export function NodesPage({ permissions }: PageProps) {
 }
 
 function Datanode({ node, canChange }: { node: DatanodeStatus; canChange: boolean }) {
-  const { address, health, service, heartbeatAgoMs, containers, disks, zone, maintenanceUntilMs } =
-    node;
+  const { address, health, service, heartbeatAgoMs, disks, zone, maintenanceUntilMs } = node;
   const actions: NodeAction[] = [service === 'inService' ? 'decommission' : 'recommission'];
   if (service === 'decommissioned' || health === 'stale' || health === 'dead')
     actions.push('remove');
@@ -83,7 +67,7 @@ function Datanode({ node, canChange }: { node: DatanodeStatus; canChange: boolea
     <Card title={visible(address)} aside={<NodeState node={node} />}>
       <div class="body">
         <p class="detail">
-          {health === 'healthy' ? plural(containers, 'container') : capitalized(heartbeat)}
+          {health === 'healthy' ? plural(disks.length, 'disk') : capitalized(heartbeat)}
           {zone !== undefined && <Name text={`, in the zone ${zone}`} />}
         </p>
         {maintenanceUntilMs !== undefined && <p>In maintenance until {date(maintenanceUntilMs)}</p>}
@@ -156,58 +140,3 @@ function Disk(props: { node: DatanodeStatus; disk: DiskStatus; canChange: boolea
     </div>
   );
 }
-
-function Services({ report: { om, scm, storage } }: { report: StoreReport }) {
-  const services = [
-    ['Object manager (OM)', om],
-    ['Storage container manager (SCM)', scm],
-  ] as const;
-  return (
-    <Card title="Metadata services">
-      <Table head={['Service', 'Members']}>
-        {services.map(([name, group]) => (
-          <tr key={name}>
-            <td class="strong">{name}</td>
-            <td>
-              {group ? (
-                <Members group={group} nodes={storage?.nodes ?? []} />
-              ) : (
-                <Badge tone="error">No reply</Badge>
-              )}
-            </td>
-          </tr>
-        ))}
-      </Table>
-    </Card>
-  );
-}
-
-const Pipelines = ({ report: { storage } }: { report: StoreReport }) => (
-  <Card title="Pipelines">
-    {storage?.pipelines.length ? (
-      <Table head={['Pipeline', 'State', 'Members', '#Open containers']}>
-        {storage.pipelines.map((pipeline) => (
-          <tr key={pipeline.id}>
-            <td class="mono" title={pipeline.id}>
-              {pipeline.id.slice(0, 8)}
-            </td>
-            <td>
-              <Badge tone={pipeline.state === 'open' ? 'good' : 'neutral'}>
-                {capitalized(pipeline.state)}
-              </Badge>
-            </td>
-            <td>
-              <Members group={pipeline} nodes={storage.nodes} />
-            </td>
-            <td class="number">{count(pipeline.openContainers)}</td>
-          </tr>
-        ))}
-      </Table>
-    ) : (
-      <Empty
-        icon="groups"
-        title={storage ? 'No pipelines' : 'Unknown while the SCM does not reply'}
-      />
-    )}
-  </Card>
-);

@@ -1,4 +1,11 @@
-import type { StorageStatus, StoreReport, ThroughputSample } from '../../src/api/store.js';
+/** The first page, for someone who owns a server and does not know how the store works inside. */
+import type {
+  DatanodeStatus,
+  DiskStatus,
+  StorageStatus,
+  StoreReport,
+  ThroughputSample,
+} from '../../src/api/store.js';
 import { useResource } from '../api.js';
 import {
   Badge,
@@ -10,12 +17,22 @@ import {
   Name,
   Stat,
   Table,
+  type Tone,
 } from '../components/basics.js';
 import { Chart } from '../components/chart.js';
-import { bytes, bytesPerSecond, count, NONE, plural } from '../format.js';
+import { bytes, bytesPerSecond, count, date, duration, NONE, plural } from '../format.js';
 import { link } from '../router.js';
-import { ContainerHealth, NodeState, Replicas, spaceOf } from './labels.js';
-import { codingOf, policyText, Redundancy } from './redundancy.js';
+import { NodeState } from './labels.js';
+import { Survives } from './redundancy.js';
+
+const DISK: Record<NonNullable<DiskStatus['state']>, readonly [Tone, string]> = {
+  healthy: ['good', 'Healthy'],
+  slow: ['warning', 'Slow'],
+  'read-only': ['error', 'Read-only'],
+  hung: ['error', 'Hung'],
+  failing: ['error', 'Failed'],
+  absent: ['error', 'Absent'],
+};
 
 const THROUGHPUT = [
   ['Written', (sample: ThroughputSample) => sample.written],
@@ -41,9 +58,10 @@ export function OverviewPage() {
           <>
             <Findings findings={report.findings} />
             <Totals report={report} />
-            {report.storage && <Redundancy storage={report.storage} />}
+            <Protection report={report} />
+            {report.storage && <Drives storage={report.storage} />}
             <Chart
-              title="Throughput of all datanodes"
+              title="Recent traffic of all drives"
               samples={report.throughput}
               series={THROUGHPUT}
               format={bytesPerSecond}
@@ -51,8 +69,6 @@ export function OverviewPage() {
               isBytes
               whenEmpty={report.storage ? 'Measuring…' : 'Unknown'}
             />
-            {report.storage && <Capacity storage={report.storage} />}
-            {report.storage && <Replication storage={report.storage} />}
           </>
         )}
       </Loaded>
@@ -60,125 +76,163 @@ export function OverviewPage() {
   );
 }
 
+const stateOf = ({ state = 'healthy', failure }: DiskStatus) =>
+  DISK[failure !== null && (state === 'healthy' || state === 'slow') ? 'failing' : state];
+
+/** Folders on one drive count once, and the drive is well only if all of them are. */
+function countDrives(nodes: readonly DatanodeStatus[]): { all: number; well: number } {
+  const isWell = new Map<string, boolean>();
+  for (const { id, health, disks } of nodes) {
+    for (const disk of disks) {
+      const drive = `${id} ${disk.drive ?? disk.path}`;
+      const works = health === 'healthy' && stateOf(disk)[0] !== 'error';
+      isWell.set(drive, works && isWell.get(drive) !== false);
+    }
+  }
+  return { all: isWell.size, well: [...isWell.values()].filter(Boolean).length };
+}
+
 function Totals({ report: { namespace, storage } }: { report: StoreReport }) {
   const nodes = storage?.nodes ?? [];
-  const healthy = nodes.filter(({ health }) => health === 'healthy');
-  const { free } = spaceOf(healthy.flatMap(({ disks }) => disks));
+  const up = nodes.filter(({ health }) => health === 'healthy').length;
+  const { all, well } = countDrives(nodes);
+  const ofServers = nodes.length > 1 ? `, on ${up} of ${nodes.length} servers` : '';
   return (
     <dl class="stats">
       <Stat label="Stored" value={bytes(namespace?.usedBytes)}>
-        {storage ? `with ${policyText(storage)}` : 'unknown'}
+        {namespace ? 'the size of all objects' : 'unknown'}
       </Stat>
       <Stat label="Objects" value={count(namespace?.objects)}>
         {namespace ? `in ${plural(namespace.buckets, 'bucket')}` : 'unknown'}
       </Stat>
-      <Stat label="Free space" value={storage ? bytes(free) : NONE}>
-        {storage ? 'on all disks, before redundancy' : 'unknown'}
+      <Stat label="Room for objects" value={bytes(storage?.usableBytes)}>
+        {storage ? 'estimated, after redundancy' : 'unknown'}
       </Stat>
       <Stat
-        label="Datanodes"
-        value={storage ? `${healthy.length} of ${nodes.length}` : NONE}
-        tone={healthy.length < nodes.length ? 'error' : undefined}
+        label="Drives"
+        value={storage ? `${well} of ${all}` : NONE}
+        tone={well < all || up < nodes.length ? 'error' : undefined}
       >
-        {storage ? 'healthy' : 'unknown'}
+        {storage ? `working${ofServers}` : 'unknown'}
       </Stat>
     </dl>
   );
 }
 
-const Capacity = ({ storage }: { storage: StorageStatus }) => (
-  <Card title="Capacity" aside={<a href={link('nodes')}>Disks and pipelines</a>}>
-    <Table head={['Datanode', 'State', '_Use', '#Used', '#Free']}>
-      {storage.nodes.map((node) => {
-        const { used, free } = spaceOf(node.disks);
-        const isKnown = node.health === 'healthy';
-        return (
-          <tr key={node.id}>
-            <td class="mono">
-              <Name text={node.address} />
-            </td>
-            <td>
-              <NodeState node={node} />
-            </td>
-            <td class="wide">
-              {isKnown && <Bar label="Space used" value={used} max={used + free} />}
-            </td>
-            <td class="number">{isKnown ? bytes(used) : NONE}</td>
-            <td class="number">{isKnown ? bytes(free) : NONE}</td>
-          </tr>
-        );
-      })}
+const ago = (ms: number): string => `${duration(Math.max(0, Date.now() - ms))} ago`;
+
+function Repair({ storage }: { storage: StorageStatus | null }) {
+  const label = 'Repair';
+  if (storage === null)
+    return (
+      <Stat label={label} value={NONE}>
+        unknown
+      </Stat>
+    );
+  const { underReplicated, missing } = storage.containers;
+  const details = <a href={link('internals')}>Details</a>;
+  if (missing > 0)
+    return (
+      <Stat label={label} value="Data is missing" tone="error">
+        {details}
+      </Stat>
+    );
+  if (underReplicated === 0) return <Stat label={label} value="None is due" />;
+  const value = storage.repairs.length > 0 ? 'Running' : 'Waiting';
+  return (
+    <Stat label={label} value={value} tone="warning">
+      some data lacks a copy. {details}
+    </Stat>
+  );
+}
+
+function SecondSite({ site }: Pick<StoreReport, 'site'>) {
+  const label = site?.role === 'standby' ? 'This standby' : 'Copy at a second site';
+  if (site === undefined)
+    return (
+      <Stat label={label} value="None">
+        objects exist only here
+      </Stat>
+    );
+  const { completeMs, failure } = site;
+  return (
+    <Stat
+      label={label}
+      value={completeMs === null ? 'Not complete yet' : ago(completeMs)}
+      tone={failure !== null || completeMs === null ? 'warning' : undefined}
+    >
+      {failure !== null && 'the last round has failed; '}
+      {completeMs !== null && `complete up to ${date(completeMs)}`}
+    </Stat>
+  );
+}
+
+const Protection = ({ report: { storage, backupMs, site } }: { report: StoreReport }) => (
+  <dl class="stats small">
+    <Survives survives={storage?.redundancy?.survives} />
+    <Repair storage={storage} />
+    <Stat label="Last backup" value={backupMs === undefined ? 'None yet' : ago(backupMs)}>
+      of names and settings, on these drives
+    </Stat>
+    <SecondSite {...(site && { site })} />
+  </dl>
+);
+
+function DriveRow({
+  node,
+  disk,
+  isAlone,
+}: {
+  node: DatanodeStatus;
+  disk: DiskStatus;
+  isAlone: boolean;
+}) {
+  const { path, drive, usedBytes, freeBytes, failure, isEmptying } = disk;
+  const [tone, state] = stateOf(disk);
+  const isUp = node.health === 'healthy';
+  const isKnown = isUp && failure === null;
+  const isShared = drive && node.disks.some((one) => one !== disk && one.drive === drive);
+  const notes = [!isAlone && node.address, isShared && 'shares its drive', failure];
+  return (
+    <tr>
+      <td>
+        <span class="mono">
+          <Name text={path} />
+        </span>
+        <p class="detail">
+          <Name text={notes.filter(Boolean).join('; ')} />
+        </p>
+      </td>
+      <td>
+        {isUp ? (
+          <span class="chips">
+            <Badge tone={tone}>{state}</Badge>
+            {isEmptying && <Badge tone="warning">Emptying</Badge>}
+          </span>
+        ) : (
+          <NodeState node={node} />
+        )}
+      </td>
+      <td>{isKnown && <Bar label="Space used" value={usedBytes} max={usedBytes + freeBytes} />}</td>
+      <td class="number">{isKnown ? `${bytes(usedBytes)} used` : NONE}</td>
+      <td class="number">{isKnown ? `${bytes(freeBytes)} free` : NONE}</td>
+    </tr>
+  );
+}
+
+const Drives = ({ storage: { nodes } }: { storage: StorageStatus }) => (
+  <Card title="Drives" aside={<a href={link('nodes')}>Manage drives and servers</a>}>
+    <Table head={['Folder', 'State', '_Use', '#Used', '#Free']} stacks>
+      {nodes.flatMap((node) =>
+        node.disks.map((disk) => (
+          <DriveRow
+            key={`${node.id} ${disk.path}`}
+            node={node}
+            disk={disk}
+            isAlone={nodes.length === 1}
+          />
+        )),
+      )}
     </Table>
   </Card>
 );
-
-function Repairs({ storage }: { storage: StorageStatus }) {
-  const { repairs, containers } = storage;
-  const work = codingOf(storage)
-    ? `Making ${plural(repairs.length, 'repair')}`
-    : `Copying ${plural(repairs.length, 'replica')}`;
-  const waiting = containers.underReplicated - new Set(repairs.map((one) => one.container)).size;
-  const copied = repairs.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0);
-  const total = repairs.reduce((sum, { totalBytes }) => sum + totalBytes, 0);
-  return (
-    <div class="line disk">
-      <p>
-        {work}: {bytes(copied)} of {bytes(total)}
-        {waiting > 0 && `, with ${plural(waiting, 'more container')} to follow`}
-      </p>
-      <Bar label="Copied in all" value={copied} max={total} />
-    </div>
-  );
-}
-
-function Replication({ storage }: { storage: StorageStatus }) {
-  const { containers, unhealthy, repairs, nodes } = storage;
-  const isCoded = codingOf(storage) !== undefined;
-  const { total, underReplicated, missing } = containers;
-  const short = isCoded ? 'degraded' : 'under-replicated';
-  const lacking = `${count(underReplicated)} ${short}, ${count(missing)} missing`;
-  const summary = `${plural(total, 'container')}, ${lacking}`;
-  const isAllUp = nodes.every(({ health }) => health === 'healthy');
-  return (
-    <Card title={isCoded ? 'Containers' : 'Replication'} aside={summary}>
-      {unhealthy.length === 0 && (
-        <p class={isAllUp ? 'line good' : 'line'}>
-          {isAllUp
-            ? `Every container has its ${isCoded ? 'shards or ' : ''}replicas.`
-            : 'A datanode is down. Repair starts once it is declared dead.'}
-        </p>
-      )}
-      {repairs.length > 0 && <Repairs storage={storage} />}
-      {unhealthy.length > 0 && (
-        <Table head={['Container', 'State', isCoded ? 'Datanodes' : 'Replicas', 'Repair', '#Size']}>
-          {unhealthy.map((container) => {
-            const own = repairs.filter((repair) => repair.container === container.id);
-            return (
-              <tr key={container.id}>
-                <td class="strong">{container.id}</td>
-                <td>
-                  <ContainerHealth container={container} />
-                </td>
-                <td>
-                  <Replicas container={container} />
-                </td>
-                <td>
-                  {own.length === 0 && <span class="detail">Waiting</span>}
-                  {own.map(({ address, copiedBytes, totalBytes }) => (
-                    <div key={address}>
-                      <Bar label="Copied" value={copiedBytes} max={totalBytes} />
-                      <p class="detail">
-                        {bytes(copiedBytes)} copied to <Name text={address} />
-                      </p>
-                    </div>
-                  ))}
-                </td>
-                <td class="number">{bytes(container.usedBytes)}</td>
-              </tr>
-            );
-          })}
-        </Table>
-      )}
-    </Card>
-  );
-}

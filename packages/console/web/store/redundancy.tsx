@@ -1,4 +1,4 @@
-import type { RedundancyStatus, StorageStatus } from '../../src/api/store.js';
+import type { RedundancyChoice, RedundancyStatus, StorageStatus } from '../../src/api/store.js';
 import { Stat } from '../components/basics.js';
 import { bytes, count, NONE, plural } from '../format.js';
 
@@ -8,12 +8,18 @@ export function codingOf({ redundancy }: StorageStatus): RedundancyStatus | unde
   return policy === 'replicas' && codedContainers + unconverted === 0 ? undefined : redundancy;
 }
 
-export function policyText({ redundancy, replicas }: StorageStatus): string {
+function policyText({ redundancy, replicas }: StorageStatus): string {
   const { policy = 'replicas' } = redundancy ?? {};
   return policy === 'replicas' ? plural(replicas, 'replica') : policy;
 }
 
-function Survives({ survives }: Pick<RedundancyStatus, 'survives'>) {
+/** Such as "1 server, or 2 drives". Undefined if nothing may be lost. */
+export function lossText({ nodes, disks }: RedundancyChoice['survives']): string | undefined {
+  const ofDrives = disks > nodes ? plural(disks, 'drive') : undefined;
+  return nodes > 0 ? [plural(nodes, 'server'), ofDrives ?? []].flat().join(', or ') : ofDrives;
+}
+
+export function Survives({ survives }: { survives?: RedundancyStatus['survives'] | undefined }) {
   const label = 'May fail without a loss of data';
   if (survives === undefined)
     return (
@@ -30,7 +36,7 @@ function Survives({ survives }: Pick<RedundancyStatus, 'survives'>) {
     );
   const more = nodes > 0 && disks > nodes ? `or ${plural(disks, 'drive')}, ` : '';
   return (
-    <Stat label={label} value={nodes > 0 ? plural(nodes, 'node') : plural(disks, 'drive')}>
+    <Stat label={label} value={nodes > 0 ? plural(nodes, 'server') : plural(disks, 'drive')}>
       {more}right now
     </Stat>
   );

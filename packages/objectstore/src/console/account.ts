@@ -1,5 +1,5 @@
 /** The store as one request to the console sees it. */
-import type { Credentials, ShareRequest, StoreAccount } from 'kontiki-console';
+import type { Credentials, ObjectChange, ShareRequest, StoreAccount } from 'kontiki-console';
 import { AdminAccess } from '../client/access/admin-access.js';
 import { RECHECK_MS } from '../client/access/held-rights.js';
 import { createSession, type Session } from '../client/access/sessions.js';
@@ -11,6 +11,7 @@ import { StoreError } from '../model/errors.js';
 import { DEFAULT_CALL_TIMEOUT_MS } from '../rpc/control/leader-client.js';
 import { searchAuditFor } from './audit.js';
 import { Authorizer, type Client } from './authorizer.js';
+import { redundanciesOf } from './capacity.js';
 import { Content } from './content.js';
 import { missing, shown } from './errors.js';
 import { Folders } from './folders.js';
@@ -21,7 +22,7 @@ import { offersNewBucket } from './offers.js';
 import { operate } from './operations.js';
 import { Settings } from './settings.js';
 import { snapshotSourceOf } from './snapshots.js';
-import { statusOf } from './status.js';
+import { explainFinding, statusOf } from './status.js';
 import { issueToken, termsOfLink, usableKey } from './tokens.js';
 import { userSourceOf } from './users.js';
 
@@ -65,6 +66,21 @@ async function share(
   );
 }
 
+async function delegate(
+  { cluster, key, session }: Login,
+  scope: string,
+  { seconds, isForOthers }: { readonly seconds: number; readonly isForOthers?: boolean },
+): Promise<string> {
+  const expiresMs = Math.min(
+    cluster.runtime.clock.wallTimeMs() + 1000 * seconds,
+    session?.expiresMs ?? Number.POSITIVE_INFINITY,
+  );
+  const terms = isForOthers
+    ? await shown(termsOfLink(cluster, key, seconds))
+    : { expiresMs, signOuts: key.signIn?.signOuts };
+  return issueToken(cluster, key, { ...terms, scope });
+}
+
 /** Reads the access key again in each interval (S3-67a). */
 function currentContent({ cluster, key, client }: Login, first: Content): () => Promise<Content> {
   const { clock } = cluster.runtime;
@@ -84,8 +100,8 @@ function currentContent({ cluster, key, client }: Login, first: Content): () => 
 }
 
 export function accountOf(login: Login): StoreAccount {
-  const { cluster, key, client, gateway, session } = login;
-  const { om, runtime } = cluster;
+  const { cluster, key, client, gateway } = login;
+  const { om } = cluster;
   const access = new Authorizer(cluster, key, client);
   const objects = new Objects(cluster, access);
   const content = new Content(cluster, access, gateway.autoEncrypt);
@@ -98,6 +114,10 @@ export function accountOf(login: Login): StoreAccount {
   const noted = <Key extends Credentials>(made: Key): Key => {
     Object.assign(notes, { createdKey: made.id });
     return made;
+  };
+  const change = (one: ObjectChange): Promise<void> => {
+    if (one.action === 'rename') return content.rename(one);
+    return one.action === 'restore' ? content.restore(one) : changeObject(cluster, access, one);
   };
   const users = userSourceOf(cluster, new AdminAccess(key, access.valuesOf({})));
   return {
@@ -112,19 +132,12 @@ export function accountOf(login: Login): StoreAccount {
     users: { ...users, createAccount: (account) => users.createAccount(account).then(noted) },
     signOut: async () =>
       void (await shown(om.call('changeSessions', { ...access.caller, signsOut: true }))),
-    async delegate(scope, { seconds, isForOthers }) {
-      const expiresMs = Math.min(
-        runtime.clock.wallTimeMs() + 1000 * seconds,
-        session?.expiresMs ?? Number.POSITIVE_INFINITY,
-      );
-      const terms = isForOthers
-        ? await shown(termsOfLink(cluster, key, seconds))
-        : { expiresMs, signOuts: signIn?.signOuts };
-      return issueToken(cluster, key, { ...terms, scope });
-    },
+    delegate: (scope, terms) => delegate(login, scope, terms),
     status: () => shown(statusOf(cluster)),
     changeNode: (nodeId, action) => shown(admin[`${action}Node`](nodeId)),
     operate: (operation) => shown(operate(admin, operation)),
+    listRedundancies: () => shown(cluster.scm.call('getStatus', {}).then(redundanciesOf)),
+    explainFinding,
     listBuckets: (prefix, cursor) => shown(objects.listBuckets(prefix, cursor)),
     createBucket: (...bucket) => shown(objects.createBucket(...bucket)),
     deleteBucket: (name) => shown(objects.deleteBucket(name)),
@@ -137,8 +150,7 @@ export function accountOf(login: Login): StoreAccount {
     upload: (request, signal) => shown(content.upload(request, signal)),
     download: (name, signal) => shown(content.download(name, signal)),
     deleteObject: (name) => shown(objects.delete(name)),
-    changeObject: (one) =>
-      shown(one.action === 'restore' ? content.restore(one) : changeObject(cluster, access, one)),
+    changeObject: (one) => shown(change(one)),
     changeBatch: (request) => shown(folders.change(request)),
     openArchive: (selection, signal) =>
       shown(folders.read(selection, currentContent(login, content), signal)),

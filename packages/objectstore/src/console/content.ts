@@ -5,9 +5,10 @@ import type { HeldRights } from '../client/access/held-rights.js';
 import type { ClusterClient } from '../client/cluster-client.js';
 import { dataKeyOf, encrypt, newStoreCipher, readContent } from '../client/data/encryption.js';
 import { attributesOf } from '../client/keys/put.js';
+import { forVersion } from '../model/access/actions.js';
 import { s3NameOf } from '../model/access/decide.js';
 import { decideCarriedTags, ownershipOf } from '../model/access/rights.js';
-import { StoreError } from '../model/errors.js';
+import { fromErrorRecord, StoreError } from '../model/errors.js';
 import type { KeyAttributes } from '../model/namespace.js';
 import type { Conditions } from '../rpc/api/om-api.js';
 import type { Authorizer, Found } from './authorizer.js';
@@ -67,45 +68,78 @@ export class Content {
     };
   }
 
-  /** Copies a version onto its key, as CopyObject does: with its tags, and without ACL and lock. */
+  /** Copies a version onto its key. */
   async restore(name: ObjectName & { readonly versionId: string }): Promise<void> {
-    const { key, versionId } = name;
-    const access = this.#access;
-    const found = await access.lookUp(name);
-    const { bucket, ref, object } = found;
-    const values = {
-      's3:VersionId': versionId,
-      's3:x-amz-copy-source': `${s3NameOf(bucket)}/${key}`,
-      's3:ObjectCreationOperation': 'true',
-    };
-    const source = { bucket, key, object, values };
-    access.authorize('GetObjectVersion', source);
-    if (object === undefined) throw missing(name);
-    const { headers = [], metadata = [], tags = [], encryption } = object;
-    const target = { bucket, key, values, tags };
-    const rights = access.authorize('PutObject', target);
-    if (tags.length > 0) {
-      access.authorize('GetObjectVersionTagging', source, decideCarriedTags);
-      access.authorize('PutObjectTagging', target, decideCarriedTags);
-    }
-    if (bucket.versioning !== 'enabled') {
+    const found = await this.#access.lookUp(name);
+    const copy = this.#authorizeCopy(found, name, name.key);
+    if (found.bucket.versioning !== 'enabled') {
       throw new StoreError(
         'PreconditionFailed',
         'a restore could destroy the present version: enable versioning first',
       );
     }
-    const version = { key, attributes: { headers, metadata, tags } };
-    if (encryption === 'customer' || (!encryption && (this.#encryptsAll || bucket.isEncrypted))) {
-      return await this.#write({ ...found, rights }, version, (await this.download(name)).read());
+    await copy();
+  }
+
+  /** S3 has no rename, so it takes the rights of a copy and a deletion, and has their effects. */
+  async rename({ to, ...name }: ObjectName & { readonly to: string }): Promise<void> {
+    const { key } = name;
+    const found = await this.#access.open('DeleteObject', name);
+    const copy = this.#authorizeCopy(found, name, to, { ifNoneMatch: ['*'] });
+    if ((await this.#access.lookUp({ ...name, key: to })).object !== undefined) {
+      throw new StoreError('KeyExists', `the key ${to} exists: delete it, or use another name`);
     }
-    await this.#cluster.om.call('copyKey', {
-      ...ref,
-      ...version,
-      owner: ownershipOf(bucket, access.key).owner,
-      source: { ...ref, key, versionId },
-      sourceObjectId: object.objectId,
-      sourceTags: tags,
-    });
+    await copy();
+    // An object that has replaced the copied one meanwhile stays.
+    const keys = [{ key, ifMatch: [found.object?.etag ?? ''] }];
+    const args = { ...found.ref, keys, owner: this.#access.key.user };
+    const [result] = (await this.#cluster.om.call('deleteKeys', args)).results;
+    if (result?.error === undefined) return;
+    const why = fromErrorRecord(result.error).message;
+    throw new StoreError('PreconditionFailed', `${to} was made, but ${key} stays: ${why}`);
+  }
+
+  /** The result copies as CopyObject does: with the tags, and without the ACL and the lock. */
+  #authorizeCopy(
+    found: Found,
+    name: ObjectName,
+    to: string,
+    conditions?: Conditions,
+  ): () => Promise<unknown> {
+    const { key, versionId } = name;
+    const access = this.#access;
+    const { bucket, ref, object } = found;
+    const values = {
+      's3:VersionId': versionId,
+      's3:x-amz-copy-source': `${s3NameOf(bucket)}/${key}`,
+      's3:ObjectCreationOperation': 'true',
+      's3:if-none-match': conditions?.ifNoneMatch?.[0],
+    };
+    const source = { bucket, key, object, values };
+    access.authorize(forVersion('GetObject', versionId), source);
+    if (object === undefined) throw missing(name);
+    const { headers = [], metadata = [], tags = [], encryption } = object;
+    const target = { bucket, key: to, values, tags };
+    const rights = access.authorize('PutObject', target);
+    if (tags.length > 0) {
+      access.authorize(forVersion('GetObjectTagging', versionId), source, decideCarriedTags);
+      access.authorize('PutObjectTagging', target, decideCarriedTags);
+    }
+    const attributes = { headers, metadata, tags };
+    const version = { key: to, attributes, ...(conditions && { conditions }) };
+    if (encryption === 'customer' || (!encryption && (this.#encryptsAll || bucket.isEncrypted))) {
+      return async () =>
+        this.#write({ ...found, rights }, version, (await this.download(name)).read());
+    }
+    return () =>
+      this.#cluster.om.call('copyKey', {
+        ...ref,
+        ...version,
+        owner: ownershipOf(bucket, access.key).owner,
+        source: { ...ref, key, ...(versionId && { versionId }) },
+        sourceObjectId: object.objectId,
+        sourceTags: tags,
+      });
   }
 
   async #write(

@@ -62,6 +62,51 @@ test('a folder of several pages is deleted and undeleted, apart from what is den
   assert.deepEqual((await list('kept')).folders, ['f/', 'f2/']);
 });
 
+test('all versions go, over several pages, apart from what is denied or locked', async () => {
+  await client.createBucket('past');
+  await set('past', { versioning: 'enabled' });
+  const keys = ['a', 'ab', 'f/a', 'f/held', 'f/secret', 'f/z', 'g'];
+  const many = ['a', 'f/m'].flatMap((key) => Array.from({ length: 510 }, () => key));
+  await Promise.all([...keys, ...many].map((key) => client.put('past', key, '')));
+  await client.delete('past', 'f/a');
+  await set('past', { objectLock: {} });
+  const held = { bucket: 'past', key: 'f/held' };
+  const { revision } = (await user.call('GET store/object', held)).json.current;
+  await user.call('POST store/object', { action: 'setLegalHold', ...held, revision, isOn: true });
+  const left = async (prefix) =>
+    (await list('past', { prefix, versions: true })).items.map(({ key }) => key);
+  assert.deepEqual(
+    [await batch('purge', 'past', ''), await batch('empty', 'past', 'f/')],
+    [400, 400],
+  );
+  assert.deepEqual([await batch('purge', 'past', 'a'), await left('')], [[1], ['ab', 'g']]);
+  assert.deepEqual(await batch('empty', 'past'), [5, 'f/held', 'f/secret']);
+  assert.deepEqual([await left(''), await left('f/')], [[], ['f/held', 'f/secret']]);
+});
+
+test('a rename takes the rights to both names, and replaces nothing', async () => {
+  await client.createBucket('names', { layout: 'directories' });
+  for (const key of ['a', 'b', 'f/secret']) await client.put('names', key, key);
+  const rename = (key, to) =>
+    user.statusOf('POST store/object', { action: 'rename', bucket: 'names', key, to });
+  const refused = [
+    ['a', 'b'],
+    ['a', 'a'],
+    ['a', 'f/secret'],
+    ['f/secret', 'c'],
+    ['none', 'c'],
+  ];
+  assert.deepEqual(
+    await Promise.all(refused.map((names) => rename(...names))),
+    [409, 409, 403, 403, 404],
+  );
+  assert.equal(await rename('a', 'g/h/a'), 200);
+  assert.equal(`${await client.getBytes('names', 'g/h/a')}`, 'a');
+  await client.delete('names', 'f/secret');
+  assert.deepEqual(await batch('empty', 'names'), [2]);
+  await client.deleteBucket('names');
+});
+
 test('a page of versions may end among the markers of a key', () => {
   const plan = (text) =>
     planUndeletion({

@@ -17,6 +17,9 @@ const DIRECTORIES_PER_CALL = loopSize(100, 2);
 /** A cursor is this, or a space and the last key. */
 const DIRECTORIES = 'directories';
 
+/** The empty path is the whole bucket. */
+const isFolder = (path: string): boolean => path === '' || path.endsWith('/');
+
 type Cluster = Pick<ClusterClient, 'om' | 'runtime'>;
 type Failure = BatchResult['failures'][number];
 
@@ -33,11 +36,14 @@ export class Folders {
     const found = await this.#access.lookUp({ bucket });
     const after = cursor.slice(1);
     if (action === 'undelete') return await this.#undelete(found, path, after);
+    if ((action === 'purge' || action === 'empty') && found.bucket.versioning !== undefined) {
+      return await this.#purge(found, path, after);
+    }
     if (action === 'hide' && found.bucket.versioning !== 'enabled') {
       const what = 'the bucket does not keep versions, so this could not be undone';
       throw new StoreError('PreconditionFailed', `${what}: look at it again`);
     }
-    if (!path.endsWith('/')) return { ...(await this.#delete(found, [{ key: path }])), next: null };
+    if (!isFolder(path)) return { ...(await this.#delete(found, [{ key: path }])), next: null };
     if (cursor === DIRECTORIES) return await this.#removeDirectories(found, path);
     const { items, isTruncated } = await this.#list(found, path, after);
     const result = await this.#delete(
@@ -94,16 +100,36 @@ export class Folders {
     this.#authorizeListing('ListBucketVersions', found, path);
     const args = { ...found.ref, prefix: path, after, limit: KEYS_PER_PAGE };
     const plan = planUndeletion(await this.#cluster.om.call('listVersions', args));
-    const isFolder = path.endsWith('/');
-    const markers = isFolder ? [...plan.markers.values()].flat() : (plan.markers.get(path) ?? []);
+    const isWhole = isFolder(path);
+    const markers = isWhole ? [...plan.markers.values()].flat() : (plan.markers.get(path) ?? []);
     const { done, failures } = await this.#delete(found, markers);
-    if (plan.buried !== undefined && (isFolder || plan.buried === path)) {
+    if (plan.buried !== undefined && (isWhole || plan.buried === path)) {
       failures.push({
         key: plan.buried,
         message: 'It has too many delete markers. Restore a version.',
       });
     }
-    return { done, failures, next: isFolder && plan.after !== undefined ? ` ${plan.after}` : null };
+    return { done, failures, next: isWhole && plan.after !== undefined ? ` ${plan.after}` : null };
+  }
+
+  /** A step takes whole keys, unless one key has more versions than a page. */
+  async #purge(found: Found, path: string, after: string): Promise<BatchResult> {
+    this.#authorizeListing('ListBucketVersions', found, path);
+    const args = { ...found.ref, prefix: path, after, limit: KEYS_PER_PAGE };
+    const page = await this.#cluster.om.call('listVersions', args);
+    const items = page.items.filter(({ key }) => isFolder(path) || key === path);
+    const cutKey = page.isTruncated ? items[page.items.length - 1]?.key : undefined;
+    const whole = items.filter(({ key }) => key !== cutKey);
+    const versions = (whole.length > 0 ? whole : items).map(({ key, versionId }) => ({
+      key,
+      versionId,
+    }));
+    const { done, failures } = await this.#delete(found, versions);
+    if (cutKey === undefined) return { done, failures, next: null };
+    // A key counts in the step that deletes its last version.
+    if (whole.length === 0 && failures.length === 0)
+      return { done: 0, failures, next: ` ${after}` };
+    return { done, failures, next: ` ${versions.at(-1)?.key}` };
   }
 
   /** Deepest first, and none that has a file: the access key may have no right to that. */
@@ -116,7 +142,9 @@ export class Folders {
         way.push(`${child.key}/`);
         continue;
       }
-      const { failures } = await this.#delete(found, [{ key: way.pop() as string }]);
+      const key = way.pop() as string;
+      if (key === '') break;
+      const { failures } = await this.#delete(found, [{ key }]);
       if (failures.length > 0) return { done: 0, failures, next: null };
       removed++;
     }
@@ -169,6 +197,7 @@ export class Folders {
       if (error !== undefined) refusals.set(key, fromErrorRecord(error).message);
       else if (existed) done.add(key);
     }
+    for (const key of refusals.keys()) done.delete(key);
     return { done: done.size, failures: [...refusals].map(([key, message]) => ({ key, message })) };
   }
 }

@@ -18,7 +18,7 @@ const notesOf = (client: Client | undefined): AuditNotes => client?.notes ?? {};
 export function storeSourceOf(
   cluster: ClusterClient,
   gateway: Gateway,
-): Required<Omit<StoreSource, 'hasPublicGateway' | 'served'>> {
+): Required<Omit<StoreSource, 'hasPublicGateway' | 'gatewayUrlFor' | 'served'>> {
   const { om } = cluster;
   return {
     async authenticate({ id, secret }, timeoutMs, client) {

@@ -6,7 +6,8 @@ import { findStoredKey } from '../client/access/replaced-keys.js';
 import type { ClusterClient } from '../client/cluster-client.js';
 import type { AccessKey } from '../model/access/access-key.js';
 import { isUserKey, whyUnusable } from '../model/access/identities.js';
-import type { Caller } from '../rpc/api/om-api.js';
+import { S3_VOLUME } from '../model/namespace.js';
+import { type Caller, CURRENT } from '../rpc/api/om-api.js';
 
 type Cluster = Pick<ClusterClient, 'om' | 'runtime'>;
 
@@ -42,17 +43,49 @@ export async function listAccessKeys(
   return { items, next: page.isTruncated ? (items.at(-1)?.id ?? null) : null };
 }
 
+const READS = ['s3:GetObject*', 's3:ListBucket*', 's3:GetBucketLocation', 's3:GetBucketVersioning'];
+/** Without `DeleteObjectVersion`, a leaked key cannot destroy what versioning keeps. */
+const WRITES = [
+  's3:PutObject',
+  's3:PutObjectTagging',
+  's3:DeleteObject',
+  's3:DeleteObjectTagging',
+  's3:AbortMultipartUpload',
+  's3:ListMultipartUploadParts',
+];
+
+/** Undefined if the user needs none, as the owner of all these buckets that exist. */
+async function policyFor(
+  om: Cluster['om'],
+  { user, buckets, isReadOnly }: NewAccessKey,
+): Promise<string | undefined> {
+  for (const name of buckets ?? []) {
+    const { bucket } = await om.call('lookup', { volume: S3_VOLUME, bucket: name, ...CURRENT });
+    if (bucket === undefined || bucket.owner === user) continue;
+    const Resource = buckets?.flatMap((one) => [`arn:aws:s3:::${one}`, `arn:aws:s3:::${one}/*`]);
+    const Statement = [
+      { Effect: 'Allow', Action: isReadOnly ? READS : [...READS, ...WRITES], Resource },
+      { Effect: 'Allow', Action: 's3:ListAllMyBuckets', Resource: 'arn:aws:s3:::*' },
+    ];
+    return JSON.stringify({ Version: '2012-10-17', Statement });
+  }
+  return undefined;
+}
+
 /** A key for anyone on the page of users is that user's service account (spec: O-120c). */
 export async function createAccessKey(
   { om, runtime }: Cluster,
   caller: Caller,
-  { user, isAdmin, isReadOnly, buckets }: NewAccessKey,
+  wanted: NewAccessKey,
 ): Promise<Credentials> {
+  const { user, isAdmin, isReadOnly, buckets, grantsBuckets } = wanted;
   const credentials = generateCredentials(runtime.random);
   const limits = { ...(isReadOnly && { isReadOnly }), ...(buckets && { buckets }) };
-  const key = { ...credentials, user, ...(isAdmin && { isAdmin }), ...limits };
   const holder = await findStoredKey(om, user);
   const bound = holder && isUserKey(holder) && { parentId: user, user: holder.user ?? user };
+  const policy = grantsBuckets && !bound && !isAdmin && (await policyFor(om, wanted));
+  const rights = { ...(isAdmin && { isAdmin }), ...(policy && { policy }) };
+  const key = { ...credentials, user, ...rights, ...limits };
   if (!bound) await checkKeyCanWork(om, key);
   await om.call('createAccessKey', { key: { ...key, ...bound }, ...caller });
   return credentials;

@@ -4,7 +4,7 @@ import { StoreError } from '../model/errors.js';
 import { LIFECYCLE_LIMITS } from '../model/lifecycle.js';
 import type { LifecycleRule } from '../model/namespace.js';
 
-export type RuleChange = Extract<SettingChange, { action: `${string}Rule` }>;
+export type RuleChange = Extract<SettingChange, { rule: EditableRule } | { id: string }>;
 
 /** A text field would drop some of these, and XML cannot hold others. */
 const UNTYPABLE = /[\p{Cc}\p{Cs}\ufffe\uffff]/u;

@@ -13,7 +13,7 @@ import type { Authorizer, Subject } from './authorizer.js';
 import { missing } from './errors.js';
 import { offers } from './offers.js';
 
-type Change = Exclude<ObjectChange, { action: 'restore' }>;
+type Change = Exclude<ObjectChange, { action: 'restore' | 'rename' }>;
 type Shown = Pick<
   NonNullable<ObjectReport['current']>,
   'tags' | 'retention' | 'hasLegalHold' | 'revision' | 'editable'

@@ -1,4 +1,5 @@
 import type {
+  BucketListing,
   BucketSummary,
   ListQuery,
   ObjectListing,
@@ -19,11 +20,13 @@ import { isBucketShown } from '../model/access/rights.js';
 import { fromErrorRecord, StoreError } from '../model/errors.js';
 import { type BucketInfo, isVersionId, type KeySummary, S3_VOLUME } from '../model/namespace.js';
 import { isSnapshotPath } from '../model/snapshots.js';
-import type { Listing } from '../rpc/api/om-api.js';
+import type { BucketRef, Listing } from '../rpc/api/om-api.js';
 import { type Authorizer, listingValues } from './authorizer.js';
 import { missing } from './errors.js';
+import { type FolderPage, searchFolder } from './folder-search.js';
 import { changeablePartsOf } from './object-changes.js';
 import { offers } from './offers.js';
+import { placesOf } from './places.js';
 import { isPublic } from './setting-changes.js';
 import { requireAdministrator } from './settings.js';
 import { containerOf } from './status.js';
@@ -60,8 +63,17 @@ export class Objects {
     this.#access = access;
   }
 
-  async listBuckets(prefix: string, cursor: string | undefined): Promise<Page<BucketSummary>> {
-    this.#access.authorize('ListAllMyBuckets', {});
+  async listBuckets(prefix: string, cursor: string | undefined): Promise<BucketListing> {
+    const named = cursor === undefined ? await placesOf(this.#access, prefix) : [];
+    if (!this.#access.may('ListAllMyBuckets', {})) {
+      return { items: [], next: null, isRefused: true, places: named };
+    }
+    const page = await this.#pageOfBuckets(prefix, cursor);
+    const places = named.filter(({ prefix: folder }) => folder !== '');
+    return { ...page, ...(places.length > 0 && { places }) };
+  }
+
+  async #pageOfBuckets(prefix: string, cursor: string | undefined): Promise<Page<BucketSummary>> {
     const scope = {
       volume: S3_VOLUME,
       prefix,
@@ -112,29 +124,32 @@ export class Objects {
   }
 
   async list(query: ListQuery): Promise<ObjectListing> {
-    const { bucket: name, prefix, cursor, limit, deleted } = query;
-    const versions = query.versions || deleted;
-    const { bucket, ref } = await this.#access.open(
-      versions ? 'ListBucketVersions' : 'ListBucket',
-      { bucket: name },
-      listingValues(prefix, limit, '/'),
-    );
+    const { bucket: name, prefix, cursor, limit, search = '', order = 'name' } = query;
+    const { bucket, ref } = await this.#access.lookUp({ bucket: name });
+    const action = query.versions || query.deleted ? 'ListBucketVersions' : 'ListBucket';
+    const read = (prefix: string, cursor: string | undefined, count: number) => {
+      this.#access.authorize(action, { bucket, ...listingValues(prefix, limit, '/') });
+      return this.#readPage(ref, { ...query, prefix, cursor, limit: count });
+    };
+    const isPlain = search === '' && order === 'name';
+    const page = await (isPlain ? read(prefix, cursor, limit) : searchFolder(query, read));
+    return { bucket: this.#visible(bucket, prefix.slice(0, prefix.lastIndexOf('/') + 1)), ...page };
+  }
+
+  async #readPage(ref: BucketRef, query: ListQuery): Promise<FolderPage> {
+    const { prefix, cursor, limit, versions, deleted } = query;
     const [, afterVersionId, after = ''] = /^(\S*) (.*)$/s.exec(cursor ?? '') ?? [];
     const args = { ...ref, prefix, delimiter: '/', after, limit };
     const { om } = this.#cluster;
-    const page = versions
-      ? await om.call('listVersions', {
-          ...args,
-          ...(!deleted && afterVersionId && { afterVersionId }),
-        })
-      : await om.call('listKeys', args);
+    const page =
+      versions || deleted
+        ? await om.call('listVersions', {
+            ...args,
+            ...(!deleted && afterVersionId && { afterVersionId }),
+          })
+        : await om.call('listKeys', args);
     const items = page.items.map(summaryOf).filter(({ isLatest }) => isLatest || !deleted);
-    return {
-      bucket: this.#visible(bucket, prefix.slice(0, prefix.lastIndexOf('/') + 1)),
-      folders: page.prefixes,
-      items,
-      next: cursorAfter(page),
-    };
+    return { folders: page.prefixes, items, next: cursorAfter(page) };
   }
 
   async describe(name: ObjectName): Promise<ObjectReport> {
@@ -154,6 +169,7 @@ export class Objects {
       etag: object.etag,
       owner: mayList ? object.owner : '',
       contentType: new Map(object.headers).get('content-type') ?? null,
+      headers: (object.headers ?? []).filter(([header]) => header !== 'content-type'),
       metadata: object.metadata ?? [],
       ...(object.encryption && { encryption: object.encryption }),
       ...changeablePartsOf(this.#access, bucket, object),
@@ -175,7 +191,9 @@ export class Objects {
     for (const { containerId, length } of blocks.filter(({ inline }) => inline === undefined)) {
       bytesIn.set(containerId, (bytesIn.get(containerId) ?? 0) + length);
     }
-    const { nodes } = await scm.call('getStatus', {});
+    const { nodes: all } = await scm.call('getStatus', {});
+    // Only an administrator learns the paths of the disks.
+    const nodes = this.#key.isAdmin ? all : all.map((node) => ({ ...node, disks: [] }));
     const describe = async ([id, objectBytes]: [number, number]) => {
       const [found] = (await scm.call('listContainers', { after: id - 1, limit: 1 })).items;
       if (found?.containerId === id) return { ...containerOf(found, nodes), objectBytes };

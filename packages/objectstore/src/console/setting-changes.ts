@@ -1,13 +1,22 @@
 /** What a change in the console does to a bucket, and what the user must be warned of. Pure. */
 
-import type { DefaultRetention, PublicAccessBlock, SettingChange } from 'kontiki-console';
+import type {
+  DefaultRetention,
+  EventRule,
+  PublicAccessBlock,
+  SettingChange,
+} from 'kontiki-console';
+import { isEventPattern } from '../client/keys/listening.js';
 import { aclOf, isPlainAcl, isPublicGrant } from '../model/access/acl.js';
 import { realNameOf } from '../model/access/decide.js';
 import { bucketPolicyText } from '../model/access/named-policies.js';
 import { isPublicPolicy, parsePolicy } from '../model/access/policy.js';
+import { MAX_CORS_RULES, problemOfCorsRule } from '../model/cors.js';
 import { StoreError } from '../model/errors.js';
-import type { BucketInfo, BucketSettings } from '../model/namespace.js';
+import { MAX_EVENT_RULES } from '../model/events.js';
+import type { BucketInfo, BucketSettings, CorsRule } from '../model/namespace.js';
 import { parseRedundancy } from '../model/redundancy.js';
+import { checkedTags, MAX_BUCKET_TAGS } from '../model/tags.js';
 import { counted } from '../model/text.js';
 import { changeRules, warningOf } from './lifecycle.js';
 
@@ -65,6 +74,18 @@ export function planChange(bucket: BucketInfo, change: SettingChange): Plan {
       return change.policy === null
         ? { unset: ['redundancy'] }
         : { set: { redundancy: parseRedundancy(change.policy) } };
+    case 'setCors':
+      return planCors(change.rules);
+    case 'addEventRule':
+      return planEventRule(bucket, change.rule);
+    case 'deleteEventRule': {
+      const notifications = (bucket.notifications ?? []).toSpliced(change.index, 1);
+      return notifications.length > 0 ? { set: { notifications } } : { unset: ['notifications'] };
+    }
+    case 'setTags': {
+      const tags = checkedTags(change.tags, MAX_BUCKET_TAGS);
+      return tags.length > 0 ? { set: { tags } } : { unset: ['tags'] };
+    }
     case 'setQuota': {
       const { bytes, objects: keys } = change.quota;
       if (bytes === null && keys === null) return { unset: ['quota'] };
@@ -75,6 +96,39 @@ export function planChange(bucket: BucketInfo, change: SettingChange): Plan {
     default:
       return change satisfies never;
   }
+}
+
+const invalid = (message: string): StoreError => new StoreError('InvalidArgument', message);
+
+function planCors(cors: readonly CorsRule[]): Plan {
+  if (cors.length > MAX_CORS_RULES)
+    throw invalid(`there may be ${MAX_CORS_RULES} rules: delete one`);
+  for (const rule of cors) {
+    const { allowedOrigins, allowedMethods } = rule;
+    if (allowedOrigins.length === 0 || allowedMethods.length === 0) {
+      throw invalid('a rule needs an origin and a method: give at least one of each');
+    }
+    const problem = problemOfCorsRule(rule);
+    if (problem !== undefined) throw invalid(problem);
+    // S3 returns the rules as XML.
+    if (/\p{Cc}/u.test(Object.values(rule).join())) throw invalid('a rule has a control character');
+  }
+  return cors.length > 0 ? { set: { cors } } : { unset: ['cors'] };
+}
+
+function planEventRule({ notifications = [] }: BucketInfo, rule: EventRule): Plan {
+  const { webhook, events, prefix, suffix } = rule;
+  if (events.length === 0 || !events.every(isEventPattern)) {
+    throw invalid('a rule needs events that this store has: choose at least one');
+  }
+  if (notifications.length >= MAX_EVENT_RULES) {
+    throw invalid(`there may be ${MAX_EVENT_RULES} rules: delete one`);
+  }
+  let number = 1;
+  while (notifications.some(({ id }) => id === `rule-${number}`)) number++;
+  const filter = { ...(prefix && { prefix }), ...(suffix && { suffix }) };
+  const added = { id: `rule-${number}`, webhook, events, ...filter };
+  return { set: { notifications: [...notifications, added] } };
 }
 
 function planPolicy(bucket: BucketInfo, given: string | null): Plan {

@@ -34,6 +34,9 @@ const ACTIONS: Readonly<Record<Name, readonly [read: Action, change?: Action]>> 
   lifecycle: ['GetLifecycleConfiguration', 'PutLifecycleConfiguration'],
   lock: ['GetBucketObjectLockConfiguration', 'PutBucketObjectLockConfiguration'],
   encryption: ['GetEncryptionConfiguration', 'PutEncryptionConfiguration'],
+  cors: ['GetBucketCORS', 'PutBucketCORS'],
+  events: ['GetBucketNotification', 'PutBucketNotification'],
+  tags: ['GetBucketTagging', 'PutBucketTagging'],
   // Whoever sees the usage of a bucket sees its quota.
   quota: ['GetBucketVersioning'],
   redundancy: ['GetBucketVersioning'],
@@ -51,6 +54,10 @@ const CHANGED: Readonly<Record<SettingChange['action'], Name>> = {
   deleteRule: 'lifecycle',
   setLock: 'lock',
   setEncryption: 'encryption',
+  setCors: 'cors',
+  addEventRule: 'events',
+  deleteEventRule: 'events',
+  setTags: 'tags',
   setQuota: 'quota',
   setRedundancy: 'redundancy',
 };
@@ -79,6 +86,14 @@ function valuesOf(bucket: BucketInfo): Values {
     encryption: bucket.isEncrypted ?? false,
     quota: { bytes: quota?.bytes ?? null, objects: quota?.keys ?? null },
     redundancy: bucket.redundancy ?? null,
+    cors: bucket.cors ?? [],
+    events: (bucket.notifications ?? []).map(({ webhook, events, prefix = '', suffix = '' }) => ({
+      webhook,
+      events,
+      prefix,
+      suffix,
+    })),
+    tags: bucket.tags ?? [],
   };
 }
 
@@ -126,6 +141,9 @@ export class Settings {
       encryption: settingOf('encryption'),
       quota: settingOf('quota'),
       redundancy: settingOf('redundancy'),
+      cors: settingOf('cors'),
+      events: settingOf('events'),
+      tags: settingOf('tags'),
     };
     if (Object.values(settings).some((setting) => setting !== null)) return settings;
     const what = 'This access key may not read any setting of the bucket';

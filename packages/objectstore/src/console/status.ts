@@ -1,6 +1,7 @@
 import type {
   ContainerStatus as ContainerView,
   DatanodeStatus,
+  FindingHelp,
   GroupPlacement,
   MemberStatus,
   Membership,
@@ -13,16 +14,27 @@ import { foldEffects } from '../client/status/causes.js';
 import { type ClusterStatus, type NodeSummary, readStatus } from '../client/status/status.js';
 import type { NodeRef } from '../model/blocks.js';
 import { messageOf } from '../model/errors.js';
-import { type Finding, finding } from '../model/findings.js';
+import { FINDINGS, type Finding, type FindingCode, finding } from '../model/findings.js';
 import { policyOf } from '../model/redundancy.js';
 import type { GroupMembers } from '../rpc/api/group-api.js';
 import type { ContainerStatus, NodeStatus, StorageStatus } from '../rpc/api/scm-api.js';
 import type { SiteStatus } from '../rpc/api/site-api.js';
+import { usableBytesOf } from './capacity.js';
 
 const MAX_UNHEALTHY = 50;
 const TIMEOUT_MS = 6000;
 /** The SCM calls a node stale much later. Until then it must not look well. */
 const SILENT_AFTER_MS = 4000;
+
+/** Findings are worded for the command `status`. A page reads them again by itself. */
+const forPage = (next: string): string =>
+  next.replace(/^Repeat the command\b/, 'Wait: the console checks again by itself');
+
+export function explainFinding(code: string): FindingHelp | undefined {
+  if (!Object.hasOwn(FINDINGS, code)) return undefined;
+  const { meaning, remedy } = FINDINGS[code as FindingCode];
+  return { meaning, remedy: forPage(remedy) };
+}
 
 export async function statusOf(cluster: ClusterClient): Promise<StoreStatus> {
   const args = { limit: MAX_UNHEALTHY, onlyUnhealthy: true };
@@ -33,11 +45,13 @@ export async function statusOf(cluster: ClusterClient): Promise<StoreStatus> {
   const { clusterId, om, scm, storage, losses, backupMs, webhooks = [] } = status;
   const replies = new Map(status.nodes?.map((node) => [node.id, node]));
   const isFrozen = Boolean(om?.isFrozen || storage?.isFrozen);
-  const findings: Finding[] = foldEffects(status.findings).map(({ effects, ...one }) =>
-    effects.length === 0
-      ? one
-      : { ...one, next: `${one.next}. Its effects: ${effects.join('; ')}` },
-  );
+  const findings: Finding[] = foldEffects(status.findings).map(({ effects, ...one }) => {
+    const next = forPage(one.next);
+    return {
+      ...one,
+      next: effects.length === 0 ? next : `${next}. Its effects: ${effects.join('; ')}`,
+    };
+  });
   if (storage !== undefined && listed.status === 'rejected') {
     const what = messageOf(listed.reason);
     findings.unshift(finding('ServiceUnavailable', { service: 'scm' }, what, 'check the SCM'));
@@ -152,6 +166,7 @@ function storageOf(
     })),
     ...(balancer && { balancer }),
     ...(redundancy && { redundancy }),
+    usableBytes: usableBytesOf(storage),
   };
 }
 
@@ -166,8 +181,9 @@ function datanodeOf(node: NodeStatus, reply: NodeSummary | undefined): DatanodeS
     service,
     heartbeatAgoMs: node.lastHeartbeatAgoMs ?? null,
     containers: node.containerCount,
-    disks: node.disks.map(({ id: _, device: _device, failure = null, ...disk }) => ({
+    disks: node.disks.map(({ id: _, device, failure = null, ...disk }) => ({
       ...disk,
+      ...(device && { drive: device }),
       failure,
     })),
     bytesWritten,
@@ -184,12 +200,15 @@ export function containerOf(
 ): ContainerView {
   const { containerId, state, health, usedBytes } = container;
   const holders = [...container.replicas, ...(container.shards ?? [])];
-  const replicas = holders.map(({ containerId: id, shard, node, isAlive, isCorrupt }) => {
+  const replicas = holders.map(({ containerId: id, shard, node, diskId, isAlive, isCorrupt }) => {
     const host = nodes.find(({ id }) => id === node.id);
     const isUp = isAlive && !(host !== undefined && isSilent(host));
     const intact = host === undefined || host.service === 'inService' ? 'ok' : 'leaving';
+    const disks = host?.disks ?? [];
+    const disk = disks.length > 1 && disks.find((one) => one.id === diskId)?.path;
     return {
       address: node.address,
+      ...(disk && { disk }),
       ...(shard && { shard: id - shard.firstId + 1 }),
       state: isUp ? (isCorrupt ? 'corrupt' : intact) : 'unreachable',
     } as const;

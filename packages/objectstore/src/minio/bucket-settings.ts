@@ -5,11 +5,12 @@ import { isDeepStrictEqual } from 'node:util';
 import { isEventPattern } from '../client/keys/listening.js';
 import { isStoreError, messageOf } from '../model/errors.js';
 import type { BucketSettings, LifecycleRule, NotificationRule } from '../model/namespace.js';
+import { MAX_BUCKET_TAGS } from '../model/tags.js';
 import { compact } from '../s3/compact.js';
 import { S3Error } from '../s3/errors.js';
 import { parseRule } from '../s3/operations/lifecycle.js';
 import { filterOf, MINIO_ARN } from '../s3/operations/notifications.js';
-import { MAX_BUCKET_TAGS, tagsOf } from '../s3/operations/tagging.js';
+import { tagsOf } from '../s3/operations/tagging.js';
 import {
   ENCRYPTION,
   LIFECYCLE,

@@ -19,6 +19,8 @@ export type EventName =
   | 'ObjectAccessed:Head';
 
 /** As Amazon names them, without `s3:`. */
+export const MAX_EVENT_RULES = 100;
+
 export const EVENT_NAMES: readonly EventName[] = [
   'ObjectCreated:Put',
   'ObjectCreated:Post',

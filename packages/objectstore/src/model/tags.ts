@@ -2,6 +2,7 @@ import { StoreError } from './errors.js';
 import type { Pairs } from './namespace.js';
 
 const MAX_OBJECT_TAGS = 10;
+export const MAX_BUCKET_TAGS = 50;
 const MAX_KEY_CHARACTERS = 128;
 const MAX_VALUE_CHARACTERS = 256;
 

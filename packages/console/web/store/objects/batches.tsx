@@ -3,7 +3,7 @@ import type { BatchRequest, BatchResult } from '../../../src/api/objects.js';
 import type { VisibleBucket } from '../../../src/api/store.js';
 import { ApiError, bearer, reload, request, toApiError } from '../../api.js';
 import { Button, IconButton, Name, SCROLLABLE } from '../../components/basics.js';
-import { Check, dialog } from '../../components/dialog.js';
+import { Check, dialog, Field, textOf } from '../../components/dialog.js';
 import { count, plural } from '../../format.js';
 import { Shared, useShared } from '../../state.js';
 
@@ -42,12 +42,12 @@ async function work(
       if (batch.value?.state !== 'running') return 'Cancelled';
       try {
         const result: BatchResult = await request('POST', 'store/objects', {
-          body: { action, bucket, path, cursor },
+          body: { action, bucket, cursor, ...(action !== 'empty' && { path }) },
         });
         add(result);
         cursor = result.next;
       } catch (error) {
-        add({ done: 0, failures: [{ key: path, message: toApiError(error).message }] });
+        add({ done: 0, failures: [{ key: path || bucket, message: toApiError(error).message }] });
         return 'Stopped';
       }
     }
@@ -107,6 +107,48 @@ export function deleteAll(bucket: VisibleBucket, paths: readonly string[]): void
       isDangerous: true,
       run: () => start(isKept ? 'hide' : 'delete', bucket.name, paths),
     },
+  });
+}
+
+const WHAT_STAYS = 'This cannot be undone. What object lock or a snapshot keeps still takes space.';
+
+export function purgeAll(bucket: string, paths: readonly string[]): void {
+  const ofFolders =
+    paths.some((path) => path.endsWith('/')) &&
+    'A folder goes with all that is in it, also with the objects that are not deleted. ';
+  dialog.set({
+    title: `Delete all versions of ${subjectOf(paths)}?`,
+    body: (
+      <>
+        <p>
+          The current version goes too. {ofFolders}
+          {WHAT_STAYS}
+        </p>
+        <Check label="I understand this" name="isUnderstood" isRequired />
+      </>
+    ),
+    action: {
+      label: 'Delete all versions',
+      isDangerous: true,
+      run: () => start('purge', bucket, paths),
+    },
+  });
+}
+
+export function emptyBucket(bucket: string): void {
+  const run = (fields: FormData) => {
+    if (textOf(fields, 'name') !== bucket) throw new ApiError(400, `Type ${bucket} to empty it.`);
+    return start('empty', bucket, ['']);
+  };
+  dialog.set({
+    title: `Empty the bucket ${bucket}?`,
+    body: (
+      <>
+        <p>Every object goes, with all its versions. {WHAT_STAYS}</p>
+        <Field label="Type the name of the bucket" name="name" />
+      </>
+    ),
+    action: { label: 'Empty the bucket', isDangerous: true, run },
   });
 }
 

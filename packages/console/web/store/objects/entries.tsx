@@ -5,7 +5,7 @@ import { Badge, Button, IconButton, Name, Table } from '../../components/basics.
 import { Icon } from '../../components/icon.js';
 import { bytes, date, NONE, visible } from '../../format.js';
 import { link } from '../../router.js';
-import { deleteAll, undeleteAll } from './batches.js';
+import { deleteAll, purgeAll, undeleteAll } from './batches.js';
 import { download, RowActions } from './object-actions.js';
 
 export type View = 'current' | 'deleted' | 'versions';
@@ -28,10 +28,16 @@ function actionsOn(paths: readonly string[], { listing: { bucket }, folder: pref
     [
       'download',
       'Download',
-      view !== 'deleted',
+      view === 'current',
       () => download({ bucket: bucket.name, prefix, names }),
     ],
     ['trash', 'Delete', view === 'current' && bucket.canDelete, () => deleteAll(bucket, paths)],
+    [
+      'trash',
+      'Delete all versions of',
+      view !== 'current' && bucket.canDeleteVersions,
+      () => purgeAll(bucket.name, paths),
+    ],
   ] as const;
   return all.filter(([, , isOffered]) => isOffered);
 }
@@ -90,17 +96,20 @@ export function Entries(props: Props) {
     view,
   } = props;
   const [ticked, setTicked] = useState<readonly string[]>([]);
-  const canSelect = view !== 'versions';
+  const canSelect = view !== 'versions' || props.listing.bucket.canDeleteVersions;
   // The marker of this folder would stand for all that is in it.
-  const all = [...folders, ...items.map(({ key }) => key).filter((key) => key !== folder)];
+  const all = [...new Set([...folders, ...items.map(({ key }) => key)])].filter(
+    (path) => path !== folder,
+  );
   const selected = all.filter((path) => ticked.includes(path));
   const isAll = selected.length === all.length;
   const toggle = (path: string) =>
     setTicked(all.filter((one) => selected.includes(one) !== (one === path)));
-  const box = (path: string) =>
+  // The box in the first row of a key stands for all its versions.
+  const box = (path: string, isFirst = true) =>
     canSelect && (
       <td class="tick">
-        {path !== folder && (
+        {path !== folder && isFirst && (
           <input
             type="checkbox"
             aria-label={`Select ${visible(path.slice(folder.length))}`}
@@ -133,7 +142,7 @@ export function Entries(props: Props) {
         ))}
         {items.map((object) => (
           <tr key={`${object.versionId} ${object.key}`}>
-            {box(object.key)}
+            {box(object.key, items.find(({ key }) => key === object.key) === object)}
             <ObjectCells {...props} object={object} />
           </tr>
         ))}

@@ -2,7 +2,7 @@ import type { BatchResult, Selection } from '../../../src/api/objects.js';
 import type { ObjectSummary, VisibleBucket } from '../../../src/api/store.js';
 import { ApiError, request } from '../../api.js';
 import { IconButton, Name } from '../../components/basics.js';
-import { Choice, Copyable, dialog, showFailure } from '../../components/dialog.js';
+import { Choice, Copyable, dialog, Field, showFailure } from '../../components/dialog.js';
 import { date } from '../../format.js';
 import { link, pageUrl } from '../../router.js';
 import { undeleteAll, whatComesBack } from './batches.js';
@@ -87,6 +87,29 @@ export function remove(target: Target, bucket: VisibleBucket, isMarker = false):
     title: `Delete ${isVersion ? 'this version of ' : ''}${name}?`,
     body: <p>{isVersion ? ofVersion : whatComesBack(bucket)}</p>,
     action: { label: 'Delete', isDangerous: true, run },
+  });
+}
+
+export function rename({ bucket, key }: Target, { versioning }: VisibleBucket): void {
+  const run = async (fields: FormData) => {
+    const to = String(fields.get('to'));
+    await request('POST', 'store/object', { body: { action: 'rename', bucket, key, to } });
+    location.hash = link('object', { bucket, key: to });
+    return `Renamed ${key} to ${to}`;
+  };
+  dialog.set({
+    title: `Rename ${splitKey(key)[1]}`,
+    body: (
+      <>
+        <p>
+          The object keeps its content, metadata and tags. It gets a new time, and loses its ACL and
+          its shared links.
+          {versioning && ' Its versions stay under the old name, with their locks.'}
+        </p>
+        <Field label="New name, with its folders" name="to" value={key} />
+      </>
+    ),
+    action: { label: 'Rename', run },
   });
 }
 

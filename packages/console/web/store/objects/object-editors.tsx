@@ -1,9 +1,9 @@
 /** The dialogs for an object's tags, retention and legal hold. */
-import { useState } from 'preact/hooks';
 import type { ObjectReport } from '../../../src/api/store.js';
 import { ApiError, request } from '../../api.js';
-import { Button, IconButton } from '../../components/basics.js';
+import { Button } from '../../components/basics.js';
 import { Check, Choice, confirming, dialog, Field, textOf } from '../../components/dialog.js';
+import { TagFields, tagsOf } from '../tag-fields.js';
 
 export type Current = NonNullable<ObjectReport['current']>;
 type Shown = Current & { readonly bucket: string };
@@ -20,43 +20,12 @@ async function send({ bucket, key, revision }: Shown, change: object): Promise<s
   return `Changed ${key}`;
 }
 
-function TagFields({ tags }: Pick<Current, 'tags'>) {
-  const [rows, setRows] = useState([...Array(tags.length || 1).keys()]);
-  return (
-    <>
-      {rows.map((row, at) => (
-        <div key={row} class="copyable">
-          <Field label={`Name ${at + 1}`} name="name" value={tags[row]?.[0]} isOptional />
-          <Field label={`Value ${at + 1}`} name="value" value={tags[row]?.[1]} isOptional />
-          <IconButton
-            icon="trash"
-            label={`Remove tag ${at + 1}`}
-            onClick={() => setRows(rows.filter((one) => one !== row))}
-          />
-        </div>
-      ))}
-      {rows.length < MAX_TAGS && (
-        <Button
-          label="Add a tag"
-          onClick={() => setRows([...rows, Math.max(tags.length, ...rows) + 1])}
-        />
-      )}
-    </>
-  );
-}
-
 function editTags(object: Shown): void {
-  // A field drops the line breaks of a text that it was given.
-  const asStored = (text: unknown) =>
-    object.tags.flat().find((one) => one.replace(/[\r\n]/g, '') === text) ?? text;
-  const run = (fields: FormData) => {
-    const values = fields.getAll('value');
-    const pairs = fields.getAll('name').map((name, at) => [name, values[at]].map(asStored));
-    return send(object, { action: 'setTags', tags: pairs.filter((pair) => pair.some(Boolean)) });
-  };
+  const run = (fields: FormData) =>
+    send(object, { action: 'setTags', tags: tagsOf(fields, object.tags) });
   dialog.set({
     title: 'Edit the tags',
-    body: <TagFields tags={object.tags} />,
+    body: <TagFields tags={object.tags} max={MAX_TAGS} />,
     action: { label: 'Save', run },
   });
 }

@@ -2,7 +2,7 @@ import type { ObjectPlacement, ObjectReport } from '../../../src/api/store.js';
 import { useResource } from '../../api.js';
 import { Badge, Button, Card, Header, Loaded, Name, Table } from '../../components/basics.js';
 import { Icon } from '../../components/icon.js';
-import { bytes, count, date, NONE, plural } from '../../format.js';
+import { bytes, capitalized, count, date, NONE, plural } from '../../format.js';
 import type { PageProps } from '../../router.js';
 import { openHistory } from '../audit.js';
 import { ContainerHealth, Replicas } from '../labels.js';
@@ -11,6 +11,7 @@ import {
   download,
   RowActions,
   remove,
+  rename,
   share,
   splitKey,
   type Target,
@@ -36,6 +37,12 @@ export function ObjectPage({ params, permissions }: PageProps) {
               <button type="button" onClick={() => remove(target, data.bucket)}>
                 <Icon name="trash" />
                 Delete
+              </button>
+            )}
+            {data.bucket.canWrite && data.bucket.canDelete && (
+              <button type="button" onClick={() => rename(target, data.bucket)}>
+                <Icon name="pencil" />
+                Rename
               </button>
             )}
             <button type="button" onClick={() => share(target)}>
@@ -90,6 +97,9 @@ function Details({ object }: { object: Current & { bucket: string } }) {
     ],
     ['Modified', date(object.modifiedMs)],
     ['Content type', object.contentType ?? NONE],
+    ...(object.headers ?? []).map(
+      ([name, value]) => [capitalized(name.replaceAll('-', ' ')), value] as const,
+    ),
     ['Key', object.key],
     ['Owner', object.owner || 'Not public'],
     ['ETag', object.etag],
@@ -130,7 +140,7 @@ function Placement({ target }: { target: Target }) {
           containerCount === 0 ? (
             <p class="line">It has no blocks: it is empty, or still stored with its metadata.</p>
           ) : (
-            <Table head={['Container', 'State', 'Datanodes', '#Of this object']}>
+            <Table head={['Container', 'State', 'Where', '#Of this object']}>
               {containers.map((container) => (
                 <tr key={container.id}>
                   <td class="strong">{container.id}</td>

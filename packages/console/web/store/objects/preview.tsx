@@ -11,7 +11,29 @@ const MAX_TEXT_BYTES = 256 * 1024;
 const MAX_WHOLE_BYTES = 64 * 1024 * 1024;
 const DOWNLOAD_IT = 'Download it instead.';
 
-type Shown = Preview & { readonly text?: string; readonly problem?: string };
+type Shown = Preview & {
+  readonly text?: string;
+  readonly isCut?: boolean;
+  readonly problem?: string;
+};
+
+/** Of a text that is stored with gzip: as much as the start of its bytes gives, up to the limit. */
+async function unzipped(start: Uint8Array<ArrayBuffer>): Promise<[Uint8Array, isCut: boolean]> {
+  const reader = new Blob([start])
+    .stream()
+    .pipeThrough(new DecompressionStream('gzip'))
+    .getReader();
+  const text = new Uint8Array(MAX_TEXT_BYTES);
+  for (let length = 0; ; ) {
+    // The stream fails where the bytes were cut off.
+    const part = await reader.read().catch(() => undefined);
+    if (part === undefined) return length > 0 ? [text.subarray(0, length), true] : [start, false];
+    if (part.done) return [text.subarray(0, length), false];
+    text.set(part.value.subarray(0, MAX_TEXT_BYTES - length), length);
+    length += part.value.length;
+    if (length > MAX_TEXT_BYTES) return [text, true];
+  }
+}
 
 async function load(body: Target, size: number, signal: AbortSignal): Promise<Shown> {
   const preview = await request<Preview>('POST', 'store/previews', { body, signal });
@@ -25,12 +47,14 @@ async function load(body: Target, size: number, signal: AbortSignal): Promise<Sh
     signal,
   });
   if (!reply.ok) throw failureOf(reply.status, await reply.json(), '');
-  const start = new Uint8Array(await reply.arrayBuffer());
+  const stored = new Uint8Array(await reply.arrayBuffer());
+  const isGzip = stored[0] === 0x1f && stored[1] === 0x8b;
+  const [start, isCut] = isGzip ? await unzipped(stored) : [stored, size > MAX_TEXT_BYTES];
   const encoding = { '255,254': 'utf-16le', '254,255': 'utf-16be' }[`${start.slice(0, 2)}`];
-  const text = new TextDecoder(encoding).decode(start, { stream: size > MAX_TEXT_BYTES });
+  const text = new TextDecoder(encoding).decode(start, { stream: isCut });
   return /[\0\ufffd]/.test(text)
     ? { kind, problem: `It is no text in UTF-8 or UTF-16. ${DOWNLOAD_IT}` }
-    : { kind, text };
+    : { kind, text, isCut };
 }
 
 function Content({ kind: Kind, url, text = '', onError }: Shown & { onError(): void }) {
@@ -59,10 +83,7 @@ export function PreviewCard({ target: { bucket, key }, size }: { target: Target;
   }, [bucket, key, size]);
   if (!shown.kind && !shown.problem) return null;
   return (
-    <Card
-      title="Preview"
-      aside={shown.text && size > MAX_TEXT_BYTES && `The first ${bytes(MAX_TEXT_BYTES)}`}
-    >
+    <Card title="Preview" aside={shown.isCut && `The first ${bytes(MAX_TEXT_BYTES)}`}>
       {shown.problem ? (
         <p class="line">
           <Name text={shown.problem} />

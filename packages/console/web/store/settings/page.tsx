@@ -4,10 +4,13 @@ import { Header, Loaded } from '../../components/basics.js';
 import type { PageProps } from '../../router.js';
 import { Crumbs } from '../objects/object-actions.js';
 import { AclCard, BlockCard, PolicyCard } from './access.js';
+import { CorsCard } from './cors.js';
+import { EventsCard } from './events.js';
 import { LifecycleCard } from './lifecycle.js';
 import { EncryptionCard, LockCard, VersioningCard } from './protection.js';
 import { QuotaCard } from './quota.js';
 import { RedundancyCard } from './redundancy.js';
+import { TagsCard } from './tags.js';
 
 export function SettingsPage({ params }: PageProps) {
   const bucket = params.get('bucket') ?? '';
@@ -26,6 +29,9 @@ export function SettingsPage({ params }: PageProps) {
           encryption,
           quota,
           redundancy,
+          cors,
+          events,
+          tags,
         }) => (
           <>
             <PolicyCard bucket={bucket} setting={policy} />
@@ -49,8 +55,13 @@ export function SettingsPage({ params }: PageProps) {
               <EncryptionCard bucket={bucket} setting={encryption} />
               <QuotaCard bucket={bucket} setting={quota} />
             </div>
-            {redundancy !== undefined && <RedundancyCard bucket={bucket} setting={redundancy} />}
+            <div class="columns">
+              {redundancy !== undefined && <RedundancyCard bucket={bucket} setting={redundancy} />}
+              {tags !== undefined && <TagsCard bucket={bucket} setting={tags} />}
+            </div>
             <LifecycleCard bucket={bucket} setting={lifecycle} />
+            {cors !== undefined && <CorsCard bucket={bucket} setting={cors} />}
+            {events !== undefined && <EventsCard bucket={bucket} setting={events} />}
           </>
         )}
       </Loaded>

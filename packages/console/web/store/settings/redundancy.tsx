@@ -1,23 +1,53 @@
+import type { RedundancyChoice } from '../../../src/api/store.js';
+import { useResource } from '../../api.js';
 import { Button } from '../../components/basics.js';
-import { Field, textOf } from '../../components/dialog.js';
+import { textOf } from '../../components/dialog.js';
+import { decimal } from '../../format.js';
+import { lossText } from '../redundancy.js';
 import { edit, type SectionProps, SettingCard, type Shown } from './change.js';
 
-export const RedundancyField = ({ value }: { value?: string | undefined }) => (
-  <Field
-    label="Redundancy"
-    name="redundancy"
-    hint="Optional: replicas, rs-2-1 or mirror-2"
-    value={value}
-    isOptional
-  />
-);
+function effectOf({ survives, spaceFactor }: RedundancyChoice): string {
+  const loss = lossText(survives);
+  const safety = loss ? `Survives the loss of ${loss}` : 'One failed drive can lose data';
+  return `${safety}. 1 GiB takes ${decimal(spaceFactor)} GiB.`;
+}
+
+/** The empty value follows the cluster. `value` stays a choice, also if it is no usual policy. */
+export function RedundancyField({ value = '' }: { value?: string | undefined }) {
+  const { data } = useResource<{ items: readonly RedundancyChoice[] }>('store/redundancies');
+  const choices = data?.items ?? [];
+  const own = choices.find(({ isDefault }) => isDefault);
+  const others = choices.filter(({ isDefault }) => !isDefault).map(({ policy }) => policy);
+  return (
+    <fieldset class="picker choices">
+      <legend>Redundancy</legend>
+      {[...new Set(['', value, ...others])].map((policy) => {
+        const choice = policy === '' ? own : choices.find((one) => one.policy === policy);
+        return (
+          <label key={policy} class="check">
+            <input
+              type="radio"
+              name="redundancy"
+              value={policy}
+              defaultChecked={policy === value}
+            />
+            <span>
+              {policy || `As the whole store${own ? `: ${own.policy}` : ''}`}{' '}
+              <span class="detail">{choice && effectOf(choice)}</span>
+            </span>
+          </label>
+        );
+      })}
+    </fieldset>
+  );
+}
 
 function editRedundancy(shown: Shown<string | null>): void {
   edit(shown, {
     title: `The redundancy of ${shown.bucket}`,
     body: (
       <>
-        <p>Only new objects get this policy. With an empty field they follow the cluster.</p>
+        <p>Only new objects get this policy.</p>
         <RedundancyField value={shown.value ?? undefined} />
       </>
     ),

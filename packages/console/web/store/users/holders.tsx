@@ -4,6 +4,7 @@ import { Badge, Button, Header, Name, NewButton } from '../../components/basics.
 import { dialog, Field, textOf } from '../../components/dialog.js';
 import { date, NONE } from '../../format.js';
 import { link, type May, type PageProps } from '../../router.js';
+import { ReadonlyAdvice } from './browse-policy.js';
 import { ask, List, Picker, send } from './lists.js';
 
 type Kind = 'User' | 'Group';
@@ -20,6 +21,11 @@ const EFFECTS = {
     remove: 'Only a group without members can be removed.',
   },
 };
+
+function adviceOn(chosen: readonly string[], choose: (names: readonly string[]) => void) {
+  const replace = (name: string) => choose([...chosen.filter((one) => one !== 'readonly'), name]);
+  return chosen.includes('readonly') && <ReadonlyAdvice onReplaced={replace} />;
+}
 
 function edit(kind: Kind, may: May, known?: Holder): void {
   const isUser = kind === 'User';
@@ -60,7 +66,12 @@ function edit(kind: Kind, may: May, known?: Holder): void {
           />
         )}
         {offered.policies && (
-          <Picker label="Policies" name="policies" value={known?.policies ?? []} />
+          <Picker
+            label="Policies"
+            name="policies"
+            value={known?.policies ?? []}
+            advice={adviceOn}
+          />
         )}
         {offered.groups && <Picker label="Groups" name="groups" value={known?.groups ?? []} />}
       </>

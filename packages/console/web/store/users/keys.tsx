@@ -1,8 +1,9 @@
 import type { AccessKeySummary } from '../../../src/api/store.js';
-import { request } from '../../api.js';
+import { request, useResource } from '../../api.js';
 import { Badge, Button, Header, Name, NewButton } from '../../components/basics.js';
 import {
   Check,
+  Choice,
   Copyable,
   type DialogSpec,
   dialog,
@@ -11,9 +12,26 @@ import {
   textOf,
 } from '../../components/dialog.js';
 import { date } from '../../format.js';
-import { link, type PageProps } from '../../router.js';
-import { ask, List, send } from './lists.js';
+import { link, type PageProps, pageUrl } from '../../router.js';
+import { ask, List, Picker, send } from './lists.js';
 import { PolicyEditor } from './policies.js';
+
+const ACCESS = [
+  ['write', 'Read and write'],
+  ['read', 'Read only'],
+] as const;
+
+function Endpoint() {
+  const { data } = useResource<{ url: string | null }>('store/endpoint', { page: pageUrl() });
+  if (data === undefined) return null;
+  return data.url === null ? (
+    <p class="detail">
+      The console does not know where clients reach S3. Start it with <code>--console-s3-url</code>.
+    </p>
+  ) : (
+    <Copyable label="S3 endpoint" value={data.url} />
+  );
+}
 
 async function create(path: string, body: object): Promise<DialogSpec> {
   const { id, secret } = await request<{ id: string; secret: string }>('POST', path, { body });
@@ -24,6 +42,7 @@ async function create(path: string, body: object): Promise<DialogSpec> {
         <p>Copy the secret now. The console does not show it again.</p>
         <Copyable label="Access key" value={id} />
         <Copyable label="Secret key" value={secret} />
+        <Endpoint />
       </>
     ),
   };
@@ -34,25 +53,22 @@ function createKey(user: string): void {
     create('store/keys', {
       user: textOf(fields, 'user'),
       isAdmin: fields.has('isAdmin'),
-      isReadOnly: fields.has('isReadOnly'),
-      buckets: textOf(fields, 'buckets').match(/[^\s,]+/g),
+      isReadOnly: fields.get('access') === 'read',
+      buckets: fields.has('buckets') ? fields.getAll('buckets') : null,
+      grantsBuckets: true,
     });
   dialog.set({
     title: 'New access key',
     body: (
       <>
         <p>
-          A key for someone on the page Users has at most that user's rights, and ends with the
-          user. With any other name, it can use the buckets that this name owns.
+          For an application, give its name and choose its buckets. Without a choice, the key can
+          use the buckets that this name owns. A key for someone on the page Users has at most that
+          user's rights, and ends with the user.
         </p>
-        <Field label="User" name="user" value={user} />
-        <Field
-          label="Only these buckets"
-          name="buckets"
-          hint="Optional: photos, backups"
-          isOptional
-        />
-        <Check label="Read-only" name="isReadOnly" />
+        <Field label="User or application" name="user" value={user} />
+        <Picker label="Only these buckets" name="buckets" value={[]} />
+        <Choice label="Access" name="access" options={ACCESS} />
         <Check label="Administrator, with the buckets of all users" name="isAdmin" />
       </>
     ),

@@ -58,39 +58,45 @@ export function List<Item>(props: {
   );
 }
 
-/** Chooses policies or groups. The chosen ones stay in the form, whatever the search shows. */
+/** Chooses among names. The chosen ones stay in the form, whatever the search shows. */
 export function Picker(props: {
   label: string;
-  name: 'policies' | 'groups';
+  name: 'policies' | 'groups' | 'buckets';
   value: readonly string[];
+  /** Says something about the choice, and may offer another. */
+  advice?(chosen: readonly string[], choose: (names: readonly string[]) => void): ComponentChildren;
 }) {
   const [search, setSearch] = useState('');
   const [chosen, setChosen] = useState(props.value);
-  const { data, error } = useResource<Page<{ name: string }>>(`store/${props.name}`, { search });
+  const query = props.name === 'buckets' ? { prefix: search } : { search };
+  const { data, error } = useResource<Page<{ name: string }>>(`store/${props.name}`, query);
   // Whoever may not list them can still type a name.
   const found = data?.items.map(({ name }) => name) ?? (error && search ? [search] : []);
   const names = [...new Set([...chosen, ...found])].sort();
   const toggle = (name: string) =>
     setChosen(chosen.includes(name) ? chosen.filter((one) => one !== name) : [...chosen, name]);
   return (
-    <fieldset class="picker">
-      <legend>{props.label}</legend>
-      {(search || error || data?.next) && (
-        <Search label={`Find ${props.name}`} value={search} onInput={setSearch} />
-      )}
-      {data && names.length === 0 && <p class="detail">There are none.</p>}
-      {names.map((name) => (
-        <label key={name} class="check">
-          <input
-            type="checkbox"
-            name={props.name}
-            value={name}
-            checked={chosen.includes(name)}
-            onChange={() => toggle(name)}
-          />
-          <Name text={name} />
-        </label>
-      ))}
-    </fieldset>
+    <>
+      <fieldset class="picker">
+        <legend>{props.label}</legend>
+        {(search || error || data?.next) && (
+          <Search label={`Find ${props.name}`} value={search} onInput={setSearch} />
+        )}
+        {data && names.length === 0 && <p class="detail">There are none.</p>}
+        {names.map((name) => (
+          <label key={name} class="check">
+            <input
+              type="checkbox"
+              name={props.name}
+              value={name}
+              checked={chosen.includes(name)}
+              onChange={() => toggle(name)}
+            />
+            <Name text={name} />
+          </label>
+        ))}
+      </fieldset>
+      {props.advice?.(chosen, setChosen)}
+    </>
   );
 }

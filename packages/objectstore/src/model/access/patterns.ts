@@ -49,6 +49,20 @@ export function textOf(pattern: Pattern): string {
   return pattern.map(shownToken).join('');
 }
 
+/** The text that all matches begin with. `isWhole` says that nothing else can follow it. */
+export function fixedStartOf(
+  pattern: Pattern,
+  values: RequestValues,
+): { readonly text: string; readonly isWhole: boolean } {
+  let text = '';
+  for (const token of pattern) {
+    const part = typeof token === 'object' ? (values(token.key)?.[0] ?? token.fallback) : token;
+    if (typeof part !== 'string') return { text, isWhole: false };
+    text += part;
+  }
+  return { text, isWhole: true };
+}
+
 export function isFixed(pattern: Pattern): boolean {
   return pattern.every((token) => typeof token === 'string');
 }

@@ -68,6 +68,7 @@ export async function startConsole(
   };
   const store: StoreSource = {
     hasPublicGateway: s3Url !== undefined,
+    gatewayUrlFor: endpointFor,
     authenticate: async (credentials, timeoutMs, from) =>
       (await load()).authenticate(credentials, timeoutMs, from && clientFor(from)),
     resume: async (token, timeoutMs, from) =>

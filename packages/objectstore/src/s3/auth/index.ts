@@ -1,5 +1,6 @@
+import { isHeaderName } from '../../model/header-names.js';
 import { invalidArgument, notImplemented } from '../errors.js';
-import { isHeaderName, isHeaderValue, toHeaderBytes } from '../http/encoding.js';
+import { isHeaderValue, toHeaderBytes } from '../http/encoding.js';
 import type { S3Request } from '../http/request.js';
 import type { RequestCredentials } from './credentials.js';
 import { headerCredentialsV2, queryCredentialsV2 } from './sigv2.js';

@@ -40,7 +40,6 @@ export function toHeaderBytes(text: string): string {
   return Buffer.from(text).toString('latin1');
 }
 
-export const isHeaderName = (name: string): boolean => /^[\w!#$%&'*+.^`|~-]+$/.test(name);
 export const isHeaderValue = (bytes: string): boolean => !/[^\t -~\x80-\xff]/.test(bytes);
 
 export function compareUtf8(left: string, right: string): number {

@@ -4,6 +4,7 @@ import { reachesOtherUsers } from '../../model/access/principal.js';
 import { isBucketShown } from '../../model/access/rights.js';
 import { isStoreError } from '../../model/errors.js';
 import { type BucketInfo, type BucketSettings, S3_VOLUME } from '../../model/namespace.js';
+import { MAX_BUCKET_TAGS } from '../../model/tags.js';
 import { CURRENT, callerOf } from '../../rpc/api/om-api.js';
 import { authorize, obeyDenial } from '../access.js';
 import { readBody, readXml } from '../body/transfer.js';
@@ -27,7 +28,7 @@ import { aclOfNewBucket } from './acl.js';
 import { decodeToken, encodeToken } from './listing.js';
 import { ownershipOfHeader } from './ownership.js';
 import { DEFAULT_REGION, regionHeaders, regionOf } from './region.js';
-import { MAX_BUCKET_TAGS, tagsOf } from './tagging.js';
+import { tagsOf } from './tagging.js';
 
 const LOCK_HEADER = 'x-amz-bucket-object-lock-enabled';
 const MAX_LISTED_BUCKETS = 10_000;

@@ -1,10 +1,10 @@
+import { CORS_METHODS, MAX_CORS_RULES, problemOfCorsRule } from '../../model/cors.js';
 import { StoreError } from '../../model/errors.js';
 import type { CorsRule } from '../../model/namespace.js';
 import { readBody } from '../body/transfer.js';
 import { type BucketCall, type Call, noSuchBucket, refOf } from '../call.js';
 import { compact } from '../compact.js';
 import { invalidArgument, S3Error } from '../errors.js';
-import { isHeaderName } from '../http/encoding.js';
 import type { Reply } from '../http/reply.js';
 import type { S3Request } from '../http/request.js';
 import { CORS, type CORS_RULE } from '../xml/documents.js';
@@ -12,10 +12,8 @@ import { parseXml } from '../xml/parse.js';
 import type { ValueOf } from '../xml/shape.js';
 import { element, leaf, root } from '../xml/write.js';
 
-const MAX_RULES = 100;
 /** Every request to the bucket fetches the rules, and one with an Origin searches them. */
 const MAX_DOCUMENT_BYTES = 64 * 1024;
-const METHODS = ['GET', 'PUT', 'POST', 'DELETE', 'HEAD'];
 const VARY = ['Vary', 'Origin, Access-Control-Request-Headers, Access-Control-Request-Method'];
 
 export function getBucketCors({ bucket }: BucketCall): Reply {
@@ -39,8 +37,8 @@ export function getBucketCors({ bucket }: BucketCall): Reply {
 export async function putBucketCors(call: BucketCall): Promise<Reply> {
   const body = await readBody(call, { maxBytes: MAX_DOCUMENT_BYTES });
   const rules = (await parseXml(body, CORS)).CORSRule;
-  if (rules.length > MAX_RULES) {
-    throw invalidArgument('CORSRule', `There may be at most ${MAX_RULES} CORS rules.`);
+  if (rules.length > MAX_CORS_RULES) {
+    throw invalidArgument('CORSRule', `There may be at most ${MAX_CORS_RULES} CORS rules.`);
   }
   const cors = rules.map(parseRule);
   await call.services.om.call('updateBucket', { ...refOf(call), set: { cors } });
@@ -48,7 +46,6 @@ export async function putBucketCors(call: BucketCall): Promise<Reply> {
 }
 
 function parseRule(xml: ValueOf<typeof CORS_RULE>): CorsRule {
-  const invalid = (message: string): S3Error => new S3Error('InvalidRequest', message);
   const rule = compact({
     id: xml.ID,
     allowedOrigins: xml.AllowedOrigin,
@@ -57,13 +54,8 @@ function parseRule(xml: ValueOf<typeof CORS_RULE>): CorsRule {
     exposeHeaders: xml.ExposeHeader,
     maxAgeSeconds: xml.MaxAgeSeconds,
   });
-  if (!rule.allowedMethods.every((method) => METHODS.includes(method))) {
-    throw invalid(`An AllowedMethod must be one of ${METHODS.join(', ')}.`);
-  }
-  if ([...rule.allowedOrigins, ...rule.allowedHeaders].some((one) => one.split('*').length > 2)) {
-    throw invalid('An AllowedOrigin or an AllowedHeader may have only one wildcard.');
-  }
-  if (!rule.exposeHeaders.every(isHeaderName)) throw invalid('An ExposeHeader is no header name.');
+  const problem = problemOfCorsRule(rule);
+  if (problem !== undefined) throw new S3Error('InvalidRequest', problem);
   return rule;
 }
 
@@ -135,6 +127,11 @@ export function corsOfOrigins(allowedOrigins: readonly string[] = []): CorsRule[
     `ETag Content-Range Accept-Ranges Content-Disposition Content-Encoding Location
     x-amz-version-id x-amz-delete-marker x-amz-request-id x-amz-server-side-encryption
     x-amz-checksum-crc32`.split(/\s+/);
-  const rule = { allowedOrigins, allowedMethods: METHODS, allowedHeaders: ['*'], exposeHeaders };
+  const rule = {
+    allowedOrigins,
+    allowedMethods: CORS_METHODS,
+    allowedHeaders: ['*'],
+    exposeHeaders,
+  };
   return allowedOrigins.length === 0 ? undefined : [rule];
 }

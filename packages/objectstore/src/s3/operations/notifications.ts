@@ -1,6 +1,7 @@
 /** The rules that send a bucket's events to webhooks, and MinIO's call that listens to them. */
 import { isEventPattern, listen } from '../../client/keys/listening.js';
 import { minioRecord } from '../../model/event-records.js';
+import { MAX_EVENT_RULES } from '../../model/events.js';
 import type { NotificationRule } from '../../model/namespace.js';
 import { callerOf } from '../../rpc/api/om-api.js';
 import { authorize } from '../access.js';
@@ -22,7 +23,6 @@ import type { ValueOf } from '../xml/shape.js';
 import { element, leaf, root } from '../xml/write.js';
 import { eventGuard } from './listener-rights.js';
 
-const MAX_RULES = 100;
 export const MINIO_ARN = /^arn:minio:sqs:[^:]*:([^:]+):webhook$/;
 /** `mc mirror --watch` asks for these. A bucket's listener gets neither, and ends with it. */
 const BUCKET_EVENT = /^s3:Bucket(Created|Removed):\*$/;
@@ -91,8 +91,8 @@ export async function putBucketNotification(call: BucketCall): Promise<Reply> {
       ...(!isDeclared && { target: [kind, arn] }),
     };
   });
-  if (notifications.length > MAX_RULES)
-    throw invalidArgument('Id', `There may be ${MAX_RULES} rules.`);
+  if (notifications.length > MAX_EVENT_RULES)
+    throw invalidArgument('Id', `There may be ${MAX_EVENT_RULES} rules.`);
   if (notifications.length > 0) await changeBucket(call, 'notifications', { notifications });
   else if (call.bucket.notifications !== undefined) {
     await call.services.om.call('updateBucket', { ...refOf(call), unset: ['notifications'] });

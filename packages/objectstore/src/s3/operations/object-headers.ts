@@ -1,4 +1,6 @@
 /** What the headers of a request say about an object, and those of a response. */
+
+import { isHeaderName } from '../../model/header-names.js';
 import { expirationOf, type LifecycleSubject } from '../../model/lifecycle.js';
 import {
   type BucketInfo,
@@ -10,7 +12,7 @@ import {
 import type { FoundKey, Written } from '../../rpc/api/om-api.js';
 import type { BucketCall } from '../call.js';
 import { S3Error } from '../errors.js';
-import { httpDate, isHeaderName, isHeaderValue, toHeaderBytes } from '../http/encoding.js';
+import { httpDate, isHeaderValue, toHeaderBytes } from '../http/encoding.js';
 import { type Headers, versionIdOf } from '../http/request.js';
 
 const META_PREFIX = 'x-amz-meta-';

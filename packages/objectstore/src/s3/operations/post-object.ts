@@ -1,4 +1,6 @@
 /** Uploads from an HTML form. */
+
+import { isHeaderName } from '../../model/header-names.js';
 import { type KeyAttributes, S3_VOLUME } from '../../model/namespace.js';
 import { CURRENT } from '../../rpc/api/om-api.js';
 import { authorize } from '../access.js';
@@ -11,7 +13,7 @@ import type { BucketCall } from '../call.js';
 import { checkHeaders, hasMeaning } from '../check-inputs.js';
 import { compact } from '../compact.js';
 import { invalidArgument, S3Error } from '../errors.js';
-import { isHeaderName, isHeaderValue, toHeaderBytes, uriEncode } from '../http/encoding.js';
+import { isHeaderValue, toHeaderBytes, uriEncode } from '../http/encoding.js';
 import type { Reply } from '../http/reply.js';
 import { checkKey, type Headers, objectUrl } from '../http/request.js';
 import { FORM_INPUTS } from '../inputs.js';

@@ -1,6 +1,6 @@
 import { type Action, forVersion } from '../../model/access/actions.js';
 import type { Pairs } from '../../model/namespace.js';
-import { checkedTags } from '../../model/tags.js';
+import { checkedTags, MAX_BUCKET_TAGS } from '../../model/tags.js';
 import { authorize, authorizeEarly, may } from '../access.js';
 import { readXml } from '../body/transfer.js';
 import { type BucketCall, refOf } from '../call.js';
@@ -13,8 +13,6 @@ import { type TAG, TAGGING } from '../xml/documents.js';
 import type { ValueOf } from '../xml/shape.js';
 import { element, leaf, root } from '../xml/write.js';
 import { objectOf, versionHeaders } from './object-headers.js';
-
-export const MAX_BUCKET_TAGS = 50;
 
 export function tagsOfHeader(headers: Headers): Pairs {
   const text = headers.get('x-amz-tagging');
