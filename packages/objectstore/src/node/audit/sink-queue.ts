@@ -10,6 +10,8 @@ export interface Sink {
   readonly batchLines: number;
   /** The most calls of `deliver` at a time. */
   readonly concurrency: number;
+  /** Lines gather for this long, so that one `deliver` takes many. Default: 20. */
+  readonly gatherMs?: number;
   /** Resolves to false if the sink will never take these lines. A rejection is retried. */
   deliver(lines: readonly string[], signal: AbortSignal): Promise<boolean>;
 }
@@ -24,7 +26,6 @@ export interface SinkQueueDependencies {
 
 const MAX_QUEUED_CHARACTERS = 32 * 1024 * 1024;
 const MAX_BATCH_CHARACTERS = 512 * 1024;
-/** Lines gather for this long, so that one write takes many. */
 const GATHER_MS = 20;
 const MAX_RETRY_MS = 5000;
 const CLOSE_MS = 3000;
@@ -111,7 +112,8 @@ export class SinkQueue {
 
   async #work(onEnd: () => void): Promise<void> {
     const { signal } = this.#closed;
-    await this.#pause(GATHER_MS);
+    const { gatherMs = GATHER_MS } = this.sink;
+    await this.#pause(gatherMs);
     while (this.#head < this.#lines.length && !signal.aborted) {
       const { lines, characters } = this.#take();
       if (!(await this.#deliver(lines))) break;
@@ -122,7 +124,7 @@ export class SinkQueue {
         this.#untold = 0;
       }
       if (this.#lines.length - this.#head < this.sink.batchLines && this.#head < this.#lines.length)
-        await this.#pause(GATHER_MS);
+        await this.#pause(gatherMs);
     }
     onEnd();
   }

@@ -24,6 +24,8 @@ export function fileSink(path: string): Sink {
   return {
     ...WRITING,
     name: path,
+    // Opening, writing and closing the file cost as much as several small requests.
+    gatherMs: 200,
     async deliver(lines) {
       const text = `${mayBeTorn ? '\n' : ''}${lines.join('\n')}\n`;
       const file = await open(path, 'a', MODE);
