@@ -62,14 +62,16 @@ export class LocalReads implements ReadSource, LocalBlocks {
   }
 
   /**
-   * Writes whole pieces side by side, and resolves to the failure of each, if it has one. The caller
-   * keeps the deadline.
+   * Writes whole pieces side by side, and resolves to the failure of each, if it has one. The
+   * caller keeps the deadline.
    */
   async writePieces(pieces: readonly DatanodeRequest[]): Promise<(StoreError | undefined)[]> {
     if (this.#options.signal.aborted) throw this.#unavailable('it is closed');
     const writes = pieces.map((piece) => this.#deps.requests.answer(piece, true));
     const outcomes = await Promise.allSettled(writes);
-    return outcomes.map((one) => (one.status === 'rejected' ? this.#refusal(one.reason) : undefined));
+    return outcomes.map((one) =>
+      one.status === 'rejected' ? this.#refusal(one.reason) : undefined,
+    );
   }
 
   /** For ReadBlock. The next slice is read while the last one is consumed. */

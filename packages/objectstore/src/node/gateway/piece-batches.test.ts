@@ -58,7 +58,12 @@ test('the pieces of one turn share a call for each shard, and have their own res
 test('a buffer is used again after a success, and not after a timeout or a failure', async () => {
   const { runtime, calls, write } = setUp();
   const outcomes: string[] = [];
-  for (const failures of [undefined, [new StoreError('Unavailable', 'hung')], [undefined], [undefined]]) {
+  for (const failures of [
+    undefined,
+    [new StoreError('Unavailable', 'hung')],
+    [undefined],
+    [undefined],
+  ]) {
     const written = write(7, calls.length + 1);
     await runtime.advance(failures === undefined ? 2 * TIMEOUT_MS : 0);
     if (failures === undefined) await runtime.advance(TIMEOUT_MS);

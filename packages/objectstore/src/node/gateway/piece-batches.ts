@@ -32,7 +32,10 @@ interface Batch {
 }
 
 export const notStoredInTime = (timeoutMs: number): StoreError =>
-  new StoreError('Unavailable', `this node's datanode has not stored a piece within ${timeoutMs} ms`);
+  new StoreError(
+    'Unavailable',
+    `this node's datanode has not stored a piece within ${timeoutMs} ms`,
+  );
 
 export class PieceBatches {
   readonly #options: PieceBatchesOptions;

@@ -14,7 +14,10 @@ const MIN_RECORDS_IN_PACK = 8;
  * Whether a WriteChunk has all of a piece that suits packs of `packBytes`. With 0, only the pieces
  * do that every release puts into a pack.
  */
-export function isPackedPiece({ data, whole, chunks }: DatanodeRequest, packBytes: number): boolean {
+export function isPackedPiece(
+  { data, whole, chunks }: DatanodeRequest,
+  packBytes: number,
+): boolean {
   if (whole === undefined || chunks.length > 1) return false;
   const { length = 0 } = data ?? {};
   if (length <= SMALL_BLOCK_BYTES) return true;

@@ -58,7 +58,11 @@ export function keyGroups(run: Run): Observer {
         return lease && unusedBlocks(lease).some(isOwn);
       });
       return (outcome) => {
-        if ('error' in outcome) return run.fail(NAME, `a group fails: ${outcome.error.message}`);
+        if ('error' in outcome) {
+          // Only a store that is read-only refuses all keys at once.
+          const { message, details } = outcome.error;
+          return details?.['isReadOnlySite'] ? undefined : run.fail(NAME, `it fails: ${message}`);
+        }
         const { results } = outcome.result as { results: CommitResult[] };
         for (const [n, key] of keys.entries()) {
           const result = results[n]!;
