@@ -13,6 +13,7 @@ for (const page of [
   'objectstore/lock.md',
   'objectstore/encryption.md',
   'objectstore/events.md',
+  'objectstore/audit-log.md',
   'objectstore/testing.md',
   'objectstore/client.md',
   'objectstore/mc-admin.md',
