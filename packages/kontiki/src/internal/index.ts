@@ -17,7 +17,7 @@ export {
   encodeAppendEntriesRequest,
 } from '../proto/wire/index.js';
 export { isMisrouted, misroutedError } from '../protocol/misrouting.js';
-export { dial } from '../rpc/dial.js';
+export { dial, learnName } from '../rpc/dial.js';
 export { MessagePool } from '../rpc/message-pool.js';
 export { ReplaceableChannel } from '../rpc/replaceable-channel.js';
 export {

@@ -1,6 +1,6 @@
 /** Opens the outgoing sockets of all transports, so that all share one `AddressBook`. */
 import { ADDRCONFIG, promises as dns, type LookupAddress } from 'node:dns';
-import type { LookupFunction, Socket } from 'node:net';
+import { isIP, type LookupFunction, type Socket } from 'node:net';
 import { BroadcastChannel } from 'node:worker_threads';
 import { AddressBook, type AddressNote } from './address-book.js';
 
@@ -23,6 +23,14 @@ function openBook(): AddressBook {
   threads.onmessage = (event) => opened.receive((event as { data: AddressNote }).data);
   threads.unref?.();
   return opened;
+}
+
+/** Looks a host name up now, so that a later first connection needs no name server. */
+export function learnName(host: string): void {
+  if (host === 'localhost' || isIP(host) !== 0) return;
+  book ??= openBook();
+  // The connection that needs the name reports a failure.
+  book.resolve(host, () => undefined).catch(() => undefined);
 }
 
 /**

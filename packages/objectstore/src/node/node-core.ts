@@ -148,6 +148,7 @@ export class NodeCore {
     this.#links = new NodeLinks({
       ...this.#succession(),
       connections: this.#connections,
+      platform: deps.platform,
       options,
       runtime,
       roles,

@@ -2,7 +2,7 @@ import { lookup } from 'node:dns/promises';
 import { connect, createServer } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { nodeRuntime } from 'kontiki';
-import { dial, fileThreadCount, fileThreadWarning } from 'kontiki/internal';
+import { dial, fileThreadCount, fileThreadWarning, learnName } from 'kontiki/internal';
 import { FileThreads } from '../common/file-threads.js';
 import { installedRelease } from '../common/release.js';
 import type { ChecksumPlatform } from '../datanode/index.js';
@@ -50,6 +50,8 @@ export interface Platform extends EngineChoice, EnginePlatform {
   readonly tryPort?: (host: string, port: number) => Promise<void>;
   /** Rejects if nothing accepts a connection there. */
   readonly reachPort?: (address: HostAndPort, timeoutMs: number) => Promise<void>;
+  /** Looks a host name up in the background, and keeps its address. */
+  readonly learnName?: (host: string) => void;
 }
 
 async function isOwnHost(host: string): Promise<boolean> {
@@ -97,6 +99,7 @@ export function machinePlatform(forOutgoing?: OutgoingOptions): Platform {
     checkFolders: refuseMinioFolders,
     tryPort,
     reachPort,
+    learnName,
     outgoing,
     openTarget: targetOpener(fileSystem, outgoing),
     postJson: (request, signal) => postJson(outgoing, request, signal),

@@ -1,10 +1,12 @@
 import type { Logger, MetricRegistries } from 'kontiki';
+import { parseAddress } from '../../model/address.js';
 import { StoreError } from '../../model/errors.js';
 import type { Finding } from '../../model/findings.js';
 import type { Connections } from '../../rpc/control/connections.js';
 import { type ControlRequest, unreachable } from '../../rpc/control/control-protocol.js';
 import type { StoreRuntime } from '../../rpc/transport.js';
 import type { NodeOptions } from '../config/options.js';
+import type { Platform } from '../platform.js';
 import type { NodeRecord } from '../startup/node-record.js';
 import { groupsOf, type RaftRoles } from './groups.js';
 import { LeaderSteward } from './leader-steward.js';
@@ -13,6 +15,7 @@ import { LinkWatch } from './link-watch.js';
 
 export interface NodeLinksDependencies {
   readonly options: Pick<NodeOptions, 'tls' | 'zone' | 'leaderZone'>;
+  readonly platform: Pick<Platform, 'learnName'>;
   readonly roles: RaftRoles;
   readonly connections: Pick<Connections, 'relay'>;
   readonly runtime: StoreRuntime;
@@ -20,11 +23,14 @@ export interface NodeLinksDependencies {
   record(): Pick<NodeRecord, 'id' | 'address' | 'moves'>;
 }
 
+const LOOKUP_EVERY_MS = 10_000;
+
 /** A node's watch of its links, and all that the node does about them. */
 export class NodeLinks {
   readonly watch: LinkWatch;
   readonly #deps: NodeLinksDependencies;
   #wasCutOff = false;
+  #nextLookupMs = 0;
 
   constructor(dependencies: NodeLinksDependencies) {
     const { options, roles, runtime, logger } = dependencies;
@@ -39,6 +45,7 @@ export class NodeLinks {
       isPreferred: options.leaderZone !== undefined && options.leaderZone === options.zone,
       onViews: (groups, views) => {
         this.#logChange();
+        this.#learnOwnName();
         steward.advise(groups, views);
       },
     });
@@ -72,6 +79,14 @@ export class NodeLinks {
   async forward(address: string, request: ControlRequest, timeoutMs: number): Promise<unknown> {
     if (this.watch.cannotReach(address)) throw unreachable(address, 'it replies to no probe');
     return await this.#deps.connections.relay(address, request, timeoutMs);
+  }
+
+  /** The probes teach a node the names of its peers. Some writes connect to its own name too. */
+  #learnOwnName(): void {
+    const { runtime, platform, record } = this.#deps;
+    if (runtime.clock.nowMs() < this.#nextLookupMs) return;
+    this.#nextLookupMs = runtime.clock.nowMs() + LOOKUP_EVERY_MS;
+    platform.learnName?.(parseAddress(record().address).host);
   }
 
   #logChange(): void {
