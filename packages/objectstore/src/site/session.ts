@@ -1,4 +1,5 @@
 /** What the work on a copy has at hand, from one command of the operator to the next. */
+import { setMaxListeners } from 'node:events';
 import type { Logger, Runtime, Timer } from 'kontiki';
 import type { DataAccess } from '../client/data/data-access.js';
 import { loopSize } from '../common/loop-size.js';
@@ -70,6 +71,8 @@ export class Scope implements Disposable {
   constructor(parent: AbortSignal) {
     this.signal = this.#controller.signal;
     this.#parent = parent;
+    // The clients of the datanodes add a listener for each block in flight.
+    setMaxListeners(0, this.signal);
     if (parent.aborted) this.#abort();
     else addAbortListener(parent, this.#abort);
   }

@@ -2,8 +2,10 @@
  * `npm run bench -- site [--objects N]`: what a copy at another site costs. Two nodes get the same
  * load in turns, and one of them keeps a copy in a bucket of a third.
  */
+
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -38,6 +40,7 @@ async function startNode(name: string, ...args: string[]) {
   const url = `http://127.0.0.1:${node.s3Port}/data`;
   const s3 = await targetOpener(machineFileSystem(), new Outgoing())({ url, key, credentials });
   const options = { signal: new AbortController().signal, pace: async () => undefined };
+  setMaxListeners(0, options.signal);
   cleanUps.push(() =>
     store
       .close()

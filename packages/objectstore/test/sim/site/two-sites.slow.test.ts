@@ -76,7 +76,10 @@ twoSites(
   async (world) => {
     const { run, model, judge, target, first, second } = world;
     await world.set();
-    let stop = world.keepDoing(150, () => model.step(first.store));
+    let stop = world.keepDoing(150, async () => {
+      await model.step(first.store);
+      assert.ok(!(await first.site.status())?.verification?.damagedFiles, 'a false alarm');
+    });
     await run.sleep(2 * KEEP_MS);
     await stop();
     const { history, completeMs } = await first.site.sync();
