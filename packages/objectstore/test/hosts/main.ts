@@ -102,6 +102,8 @@ async function main(options: Options, parts: readonly Part[]): Promise<boolean> 
   const failures: string[] = [];
   try {
     const flags = options.flags?.split(' ') ?? [];
+    // The multipart uploads of the workload have small parts.
+    if (parts.includes('chaos')) flags.push('--set=om.minPartBytes=0');
     const nodes = { size: options.nodes, program: options.from, flags };
     const store = await BedStore.start(await HostBed.start(), { ...nodes, onLog });
     for (const part of parts) failures.push(...(await PARTS[part](store, options)));
