@@ -47,6 +47,7 @@ const SERIES = [
   ['objectstore_datanode_used_bytes{}', '80x60', 'NearlyFull', '200x60'],
   ['objectstore_datanode_free_bytes{}', '20x60', 'NearlyFull', '8x60'],
   ['objectstore_cluster_backup_age_seconds{}', '900x60', 'BackupIsOld', '30000x60'],
+  ['objectstore_cluster_site_wait_seconds{}', '60x60', 'CopyIsBehind', '4000x60'],
   ['objectstore_datanode_corruptions_total{}', '3x60', 'Corruption', '3x30 4x30'],
   ['objectstore_s3_requests_total{status="200"}', '0+100x60', 'RequestsFail', '0+1x60'],
   ['objectstore_s3_requests_total{status="503"}', '0+1x60', 'RequestsFail', '0+10x60'],
@@ -94,11 +95,18 @@ test("each of the library's alerts fires for its own metric", (t) => {
 test('a cluster starts without a warning, has every metric, and reports a dead node', async () => {
   const args = ['--set', 'om.backupIntervalMs=1000'];
   const cluster = await StoreCluster.start({ size: 3, args });
+  const url = mkdtempSync(join(tmpdir(), 'kontiki-copy-'));
   try {
     const scrape = async (node) => (await fetch(`${node.ready.monitoringUrl}/metrics`)).text();
     await fetch(cluster.nodes[0].ready.s3Endpoint).then((response) => response.text());
     const store = await ObjectStore.connect(cluster.addresses);
-    await store.admin.backUpToDisks().finally(() => store.close());
+    try {
+      await store.admin.site.set({ url, key: Buffer.alloc(32).toString('base64') });
+      await store.admin.site.sync();
+      await store.admin.backUpToDisks();
+    } finally {
+      await store.close();
+    }
     const text = [...queries, ...rules.map(({ expr }) => expr)].join(' ');
     const wanted = new Set(text.match(/\b(?:objectstore|kontiki|ratis)_\w+/g));
     const isComplete = async () => {
@@ -120,5 +128,6 @@ test('a cluster starts without a warning, has every metric, and reports a dead n
     assert.doesNotMatch(logged().join('\n'), /[\da-f]{8}-[\da-f]{4}-/);
   } finally {
     await cluster.close();
+    rmSync(url, { recursive: true });
   }
 });
