@@ -40,9 +40,9 @@ async function missingSign(
   if (fault.finding === undefined) return false;
   const { findings } = await store.status();
   const isNamed = findings.some(
-    (one) =>
-      [one.node, one.peer].includes(victim.address) &&
-      [one.code, one.fault].some((word) => word === fault.finding),
+    ({ code, fields }) =>
+      [fields?.node, fields?.peer].includes(victim.address) &&
+      [code, fields?.fault].some((word) => word === fault.finding),
   );
   return !isNamed && `status says: ${findings.map(({ what }) => what).join('; ')}`;
 }
