@@ -52,7 +52,8 @@ export function bookkeeping(run: Run): Observer {
         if (row?.shard !== undefined) run.ledger.noteShard(numberOfKey(key), row.shard);
         run.tolerance.sawChange(numberOfKey(key), row?.state === 'open');
         if (row?.state === 'copying') machine.rebuilds.set(numberOfKey(key), row.diskId);
-        else if (row?.state !== 'deleted') machine.rebuilds.delete(numberOfKey(key));
+        // The folder of an abandoned copy outlives its row while its disk is out of use.
+        else if (row && row.state !== 'deleted') machine.rebuilds.delete(numberOfKey(key));
       }
       for (const [key, row] of database === 'scm' ? changesOf(batch, SCM_CONTAINERS) : []) {
         run.tolerance.sawChange(numberOfKey(key), row !== undefined && row.state !== 'closed');
