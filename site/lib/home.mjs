@@ -2,6 +2,7 @@
 
 const INTRODUCTION = /^# Kontiki\n\n([\s\S]+?)\n\n/;
 const CLAIM = /^- \*\*(.+?)\.\*\* ((?:.+\n(?: {2}.+\n)*))/gm;
+const KINSHIP = /^- (The library shares .+)$/m;
 const EXAMPLES = /^## S3 in a minute\n[\s\S]+?^## Raft in a minute\n[\s\S]+?(?=^## )/m;
 
 const ACTIONS = [
@@ -31,10 +32,11 @@ export function homePage(readme) {
     title,
     details: paragraph(details),
   }));
-  if (introduction === undefined || examples === undefined || features.length === 0) {
+  const kinship = KINSHIP.exec(readme)?.[1];
+  if (!introduction || !examples || !kinship || features.length === 0) {
     throw new Error('README.md lacks its introduction, claims or examples');
   }
-  const [text, tagline, kinship] = introduction.split(/, in TypeScript: |\s(?=The library)/);
+  const [text, tagline] = introduction.split(', in TypeScript: ');
   const front = {
     layout: 'home',
     hero: {
