@@ -144,7 +144,9 @@ export function nodeOptionsOf(
     console: flags.console === false ? undefined : consoleOf(flags),
     om: { settings: settingsOf('om') },
     scm: { settings: settingsOf('scm') },
-    datanode: { settings: settingsOf('datanode') },
+    datanode: {
+      settings: { ...(isAlone(flags) && { portThreads: 0 }), ...settingsOf('datanode') },
+    },
     transfer: settingsOf('transfer'),
     properties,
     logger,
@@ -288,4 +290,9 @@ function settingsOfVariable(): (readonly [string, string])[] {
     const shown = JSON.stringify(word.slice(0, 60));
     throw badArgument(`KONTIKI_SET has ${shown}: write NAME=VALUE, with spaces between settings`);
   });
+}
+
+/** On a node that only its own gateway writes to, I/O threads make large uploads slower. */
+function isAlone({ peers, join, ozone }: Pick<StartFlags, 'peers' | 'join' | 'ozone'>): boolean {
+  return (peers?.length ?? 0) <= 1 && join === undefined && ozone !== true;
 }
