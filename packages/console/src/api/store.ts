@@ -126,7 +126,7 @@ export interface StorageStatus {
 /** A redundancy policy that the nodes and drives of the cluster can hold. */
 export interface RedundancyChoice {
   readonly policy: string;
-  /** It is the policy of the cluster. */
+  /** Whether this choice is the policy of the cluster. */
   readonly isDefault: boolean;
   /** The bytes on the drives for each byte of an object. */
   readonly spaceFactor: number;

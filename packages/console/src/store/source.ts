@@ -146,7 +146,7 @@ export interface StoreAccount {
   listAccessKeys(cursor: string | undefined): Promise<Page<AccessKeySummary>>;
   createAccessKey(key: NewAccessKey): Promise<Credentials>;
   revokeAccessKey(id: string): Promise<void>;
-  /** It needs the permission `manageKeys`. */
+  /** Searches the audit log. The caller needs the permission `manageKeys`. */
   searchAudit?(question: AuditQuestion): Promise<AuditListing>;
 }
 

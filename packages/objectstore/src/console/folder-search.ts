@@ -40,7 +40,7 @@ async function scan(read: ReadPage, prefix: string): Promise<[Entry[], isWhole: 
   return [entries, false];
 }
 
-/** Its cursor is the number of entries on the pages before. */
+/** The cursor of a page is the number of entries on the pages before it. */
 export async function searchFolder(query: ListQuery, read: ReadPage): Promise<FolderPage> {
   const { prefix, search = '', order = 'name', limit } = query;
   let [entries, isWhole] = await scan(read, prefix);

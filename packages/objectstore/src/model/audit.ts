@@ -92,7 +92,7 @@ export interface AuditRecord {
   readonly requestPath?: string | undefined;
   /** The header `Host` of an S3 request. */
   readonly requestHost?: string | undefined;
-  /** Those parameters of an S3 request that name its subject. A signature is never among them. */
+  /** The parameters that name the subject of an S3 request. A signature is never among them. */
   readonly requestQuery?: Readonly<Record<string, string>> | undefined;
   /** Further facts, such as the `source` of a copy, or the `name` of a user who was changed. */
   readonly tags?: Readonly<Record<string, string>> | undefined;

@@ -7,7 +7,7 @@ export interface Extension {
   readonly name: string;
   /** A `harmless` one is ignored: the request then changes and reads what it does at MinIO. */
   readonly treatment: 'honoured' | 'harmless' | 'refused';
-  /** Of one that is refused: what it asks for, and the next step. */
+  /** What a refused extension asks for, and the next step. */
   readonly lack?: string;
 }
 

@@ -49,7 +49,7 @@ export class BedNode {
   readonly name: string;
   readonly address: string;
   program = PROGRAM;
-  /** It is replaced at each start, when the node may have another IP address. */
+  /** Replaced at each startup, when the node may have another IP address. */
   gateway: Gateway;
   readonly #store: BedStore;
   #child: ChildProcess | undefined;

@@ -72,7 +72,7 @@ export const ToThread = {
   LIMIT_CONNECTIONS: 31,
   /** Messages for the data stream sockets of one transport. */
   DATA_STREAMS: 32,
-  /** That transport has no sockets in the thread any more. */
+  /** A data stream transport has no sockets in the thread any more. */
   LEAVE_DATA_STREAMS: 33,
 } as const;
 

@@ -18,7 +18,7 @@ const FINAL_STATUSES = [400, 413, 422];
 /** Rejects unless the file can be created or appended to. */
 export const checkAuditFile = (path: string): Promise<void> => appendFile(path, '', { mode: MODE });
 
-/** It opens the file for each write, so the file can be renamed or truncated at any time. */
+/** This sink opens the file for each write, so the file can be renamed or truncated at any time. */
 export function fileSink(path: string): Sink {
   let mayBeTorn = false;
   return {

@@ -25,7 +25,7 @@ export interface Choice extends LeaderAdvice {
 interface Pair {
   readonly isBroken: boolean;
   readonly isSlow: boolean;
-  /** It works, and has done so for a while. */
+  /** Whether the link works, and has done so for a while. */
   readonly isSteady: boolean;
   readonly isFast: boolean;
   readonly heardAtMs: number;

@@ -13,7 +13,7 @@ export interface LeaderStewardDependencies {
 interface History {
   /** The last term whose end it has announced. */
   term: number;
-  /** Its last hand-over on a guess. */
+  /** The member's last hand-over on a guess. */
   guess: { readonly term: number; readonly atMs: number; readonly pauseMs: number } | undefined;
 }
 

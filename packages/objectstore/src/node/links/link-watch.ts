@@ -50,7 +50,7 @@ export interface PeerLinks {
 
 const TICK_MS = PROBE_EVERY_MS / 2;
 const VIEW_VALID_MS = 2.5 * PROBE_EVERY_MS;
-/** After a start or a pause of this process, the others' views of it are outdated for so long. */
+/** How long the other nodes' views of this process are outdated after its startup or a pause. */
 const SETTLE_MS = 4 * PROBE_EVERY_MS;
 const WANTED_MS = 10 * PROBE_EVERY_MS;
 const LAG_SAMPLES = 4;

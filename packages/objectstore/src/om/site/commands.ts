@@ -41,16 +41,16 @@ const MIN_NOTES_LIMIT = loopSize(4_000_000, 400);
 const NOTES_STEP_ROWS = loopSize(1000, 7);
 
 interface Fenced {
-  /** That of the `SiteRow` under which the work began. */
+  /** The serial number of the `SiteRow` under which the work began. */
   readonly serial: number;
 }
 
 export interface Configuration {
-  /** That of the `SiteRow` which the leader has decided on, or undefined if there was none. */
+  /** The serial number of the `SiteRow` on which the leader has decided, if there was one. */
   readonly serial: number | undefined;
   readonly role: SiteRole;
   readonly site: SiteRow | undefined;
-  /** The store goes on with its history, so what rounds have stored meanwhile stays. */
+  /** The store continues its history, so what rounds have stored meanwhile stays. */
   readonly continues?: boolean | undefined;
   /** For a promotion: the store gives out ids above this one, and above its own. */
   readonly idFloor?: number | undefined;

@@ -24,7 +24,7 @@ export interface PointRef {
 /** The point on which the next one builds. */
 export interface LastPoint {
   readonly number: number;
-  /** Its file at the target. */
+  /** The point's file at the target. */
   readonly file: string;
   /** The entry of this store's log at which it was taken. */
   readonly index: number;
@@ -47,7 +47,10 @@ export interface AppliedPoint extends PointRef {
   readonly file: string;
   readonly timeMs: number;
   readonly settings: SiteSettings;
-  /** That of the `SiteRow` under which it was applied. After `follow`, all rows are compared. */
+  /**
+   * The serial number of the `SiteRow` under which the point was applied. After `follow`, all rows
+   * are compared.
+   */
   readonly serial: number;
   readonly lacking?: LackingObjects | undefined;
   /** What damaged packs have cost since all rows were last compared. */

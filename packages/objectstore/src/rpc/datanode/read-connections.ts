@@ -190,7 +190,7 @@ class ReadConnection {
     }
   }
 
-  /** Its owner closes the channel. */
+  /** Leaves the channel open, since the channel's owner closes it. */
   stop(): void {
     this.#stallWatch.cancel();
     this.#reset('the client is closed');

@@ -9,7 +9,7 @@
 export interface Route {
   /** The members along each stream. A star has one member in each. */
   readonly legs: readonly (readonly string[])[];
-  /** Of a chain: it is given up when no packet is acknowledged for this long. */
+  /** A chain is given up when no packet is acknowledged for this long. */
   readonly stallMs?: number;
 }
 

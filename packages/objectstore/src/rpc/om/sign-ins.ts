@@ -92,7 +92,10 @@ export interface OmSignIn {
   importSignIn(args: {
     provider: string;
     claims: Readonly<Record<string, unknown>>;
-    /** Those of the user's latest sign-in at MinIO. Default: those that `claims` names. */
+    /**
+     * The policies of the user's latest sign-in at MinIO. Default: the policies that `claims`
+     * names.
+     */
     policyNames?: readonly string[] | undefined;
   }): { id: string };
   /** The browser goes to `url`, and returns `sealed` with the reply of the provider. */

@@ -80,7 +80,10 @@ export interface KeyCommit extends KeyRef, Protection {
   /** As in `copyKey`, for a copy of the object `conditions.ifObjectId` onto itself. */
   readonly sourceTags?: Pairs;
   readonly data: WrittenData;
-  /** That of a lookup. If a bucket has changed since: `PreconditionFailed`. From level 2. */
+  /**
+   * The revision that a lookup has returned. If a bucket has changed since, the write fails with
+   * `PreconditionFailed`. From level 2.
+   */
   readonly ifRevision?: number;
   readonly owner: string;
   readonly etag?: string;

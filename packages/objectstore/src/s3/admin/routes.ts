@@ -53,7 +53,7 @@ export const ADMIN_ROUTES = new Map<string, AdminRoute>([
   ['GET get-bucket-quota', ['getQuota', getQuota]],
 ]);
 
-/** Those of MinIO's names of its calls that are not the words of their paths. */
+/** MinIO's names for its calls, where they differ from the words of the paths. */
 const ACTIONS: Readonly<Record<string, string>> = {
   info: 'ServerInfo',
   'user-info': 'GetUserInfo',

@@ -17,7 +17,7 @@ export interface HistoryFile {
   readonly createdMs: number;
   /** The point from which its store was made. */
   readonly origin?: PointRef | undefined;
-  /** Its store gives out ids above this one. */
+  /** The store of this history gives out only ids above this one. */
   readonly firstId: number;
 }
 

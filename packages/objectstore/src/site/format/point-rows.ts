@@ -118,7 +118,7 @@ export class PointRows {
     }
   }
 
-  /** The last change of each row. A pass keeps the lowest keys, and the next one goes on there. */
+  /** The last change of each row. A pass keeps the lowest keys, and the next one resumes there. */
   async *#changes(selection: Selection): AsyncGenerator<Row> {
     for (let from: string | undefined = ''; from !== undefined; ) {
       const start: string = from;

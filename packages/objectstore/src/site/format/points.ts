@@ -108,7 +108,7 @@ export async function choosePoint(
   return undefined;
 }
 
-/** For a reader that cannot go on without a point. */
+/** For a reader that cannot continue without a point. */
 export async function requirePoint(copy: Copy, choice: FollowChoice): Promise<Chosen> {
   const chosen = await choosePoint(copy, choice);
   if (chosen !== undefined) return chosen;

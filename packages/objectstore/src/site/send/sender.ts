@@ -1,6 +1,6 @@
 /**
  * The rounds of a primary. A round writes a point with the changes since the last one. Bases and
- * audits take long in a large store, so one of them runs beside the rounds, which go on building on
+ * audits take long in a large store, so one of them runs beside the rounds, which keep building on
  * the former base until the new one is complete.
  */
 import { loopSize } from '../../common/loop-size.js';

@@ -9,7 +9,7 @@ type Link = ReturnType<SimWorld['network']['link']>;
 type Filter = Parameters<Link['filter']>[0];
 
 interface Harm {
-  /** The nodes whose gateways must go on serving. Default: all but the faulty one. */
+  /** The nodes whose gateways must keep serving. Default: all but the faulty one. */
   readonly sound?: readonly Machine[];
   end(): void;
 }

@@ -58,7 +58,7 @@ export class Site {
     assert.ok(await this.#run.until(() => nodes.every(({ machine }) => machine.isReady), 60_000));
   }
 
-  /** The leader goes on believing in itself for a while, and still reaches the target. */
+  /** The leader still believes that it leads for a while, and still reaches the target. */
   async cutOffLeader(forMs: number): Promise<void> {
     const { host } = (await this.leader()).machine;
     const { network } = this.#run.world;

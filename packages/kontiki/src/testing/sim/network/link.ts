@@ -23,7 +23,7 @@ export class Connection {
 /** What crosses a link at once. An attempt to connect has no bytes. */
 export interface Traffic {
   readonly connection: Connection;
-  /** It goes to the server. */
+  /** Whether the traffic goes to the server. */
   readonly isRequest: boolean;
   readonly bytes: number;
 }
