@@ -45,7 +45,8 @@ export function startChores(environment: Environment, chores: Chores): void {
   });
   let markedCount = containers.changeCount;
   tasks.every(CHECKS_PER_MARK * diskCheckMs, 'mark the disks', async () => {
-    if (markedCount === containers.changeCount) return;
+    // Until the index has flushed a change, a copy of it lacks no more than a crash would undo.
+    if (markedCount >= containers.flushedCount) return;
     markedCount = containers.changeCount;
     await disks.renewMarks();
   });

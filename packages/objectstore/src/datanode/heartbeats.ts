@@ -108,7 +108,7 @@ export class Heartbeats {
     try {
       const heartbeat = this.#collect();
       // The SCM acts on a report, so a crash must not undo it.
-      await environment.index.flush();
+      await environment.index.secure();
       const reply = await this.#deps.scm.call('heartbeat', heartbeat, {
         signal: controller.signal,
       });

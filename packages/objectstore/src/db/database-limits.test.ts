@@ -39,6 +39,35 @@ test('a flush begins a second after the first change, or with 4,096 changes', as
   await database.close();
 });
 
+test('repeatable changes wait for a checkpoint, and only others hold up `secure`', async (t) => {
+  const { runtime, open } = roleFolder(t);
+  let [flushes, checkpointMs] = [0, 60_000 as number | undefined];
+  const databaseEngine = { ...simulatedEngine(), checkpointMs: () => checkpointMs };
+  const storage = storageOf({ databaseEngine });
+  const database = await open({ storage, beforeFlush: async () => void flushes++ });
+  const after = (ms: number) => runtime.advance(ms).then(() => flushes);
+  const repeatable = () => database.write((tx) => tx.put(ROWS, 'a', 1), { isRepeatable: true });
+  repeatable();
+  await database.secure();
+  assert.deepEqual([await after(59_999), await after(1)], [0, 1]);
+  await database.flush();
+  // Another change takes the repeatable ones along, whether it comes before or after them.
+  repeatable();
+  put(database, 0, 1);
+  repeatable();
+  assert.deepEqual([await after(999), await after(1)], [1, 2]);
+  put(database, 0, 1);
+  repeatable();
+  await database.secure();
+  assert.equal(flushes, 3);
+  // The metadata is down to one copy.
+  repeatable();
+  checkpointMs = undefined;
+  repeatable();
+  assert.equal(await after(1000), 4);
+  await database.close();
+});
+
 test("a writer waits only above the engine's limit of pending changes", async (t) => {
   const databaseEngine = { ...simulatedEngine(), maxPendingChanges: 2 };
   const database = await roleFolder(t).open({ storage: storageOf({ databaseEngine }) });

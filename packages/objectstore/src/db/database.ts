@@ -43,6 +43,11 @@ export interface DatabaseOptions {
   readonly onFailure: (error: Error) => void;
 }
 
+export interface WriteOptions {
+  /** If a crash loses the changes, the next start makes them again, from a log or a trailer. */
+  readonly isRepeatable?: boolean;
+}
+
 /** The stored rows of one moment, in pages. An empty page is the end. */
 export interface Records {
   next(count: number): Promise<StoredRow[]>;
@@ -57,8 +62,9 @@ const MAX_PENDING_CHANGES = 65_536;
 
 /**
  * An ordered key-value store on an engine. Writes go to a buffer that reads see at once, and reach
- * the disk within about a second, in atomic, synced batches. After a crash the state is that of
- * some earlier moment between two transactions. No read blocks the thread.
+ * the disk within about a second, in atomic, synced batches. Repeatable writes may wait for the
+ * next checkpoint instead. After a crash the state is that of some earlier moment between two
+ * transactions. No read blocks the thread.
  */
 export class Database {
   readonly #options: DatabaseOptions;
@@ -76,7 +82,9 @@ export class Database {
   #flushCount = 0;
   #flushing: Promise<void> = Promise.resolve();
   #nextFlush: Promise<void> | undefined;
-  #timer: Timer | undefined;
+  #due: { readonly timer: Timer; readonly delayMs: number } | undefined;
+  /** Whether a start could make all changes in `#unflushed` again. */
+  #isRepeatable = true;
   #failure: Error | undefined;
   #isOpen = false;
 
@@ -141,9 +149,10 @@ export class Database {
    * Applies the changes of `body` when it has finished, unless it throws. If it is asynchronous,
    * the caller keeps other writers away from its rows meanwhile.
    */
-  write<Result>(body: (tx: Transaction & Savepoints) => Result): Result {
+  write<Result>(body: (tx: Transaction & Savepoints) => Result, options?: WriteOptions): Result {
     this.#usable();
-    return run(new WriteView(this.#source), body, (view) => this.#commit(view.changes));
+    const commit = (view: WriteView): void => this.#commit(view.changes, options?.isRepeatable);
+    return run(new WriteView(this.#source), body, commit);
   }
 
   /** All rows of a table that fits in memory, or those of its keys that have a prefix. */
@@ -178,6 +187,11 @@ export class Database {
       return this.#flushing;
     });
     return this.#nextFlush;
+  }
+
+  /** Resolves when no crash can undo an earlier write, because it is durable or repeatable. */
+  secure(): Promise<void> {
+    return this.#isRepeatable && this.#failure === undefined ? this.#flushing : this.flush();
   }
 
   /** Deletes rows that nobody reads or writes any more, a batch at a time. */
@@ -215,7 +229,7 @@ export class Database {
       this.#isOpen = false;
       this.#failure ??= new DatabaseError('Closed', `${this.#options.directory} is closed`);
       this.#options.stamps?.raiseAll();
-      this.#timer?.cancel();
+      this.#due?.timer.cancel();
       // `onFailure` has reported a flush that fails.
       await this.#flushing.catch(() => undefined);
       await this.#source.flushed.close();
@@ -241,11 +255,12 @@ export class Database {
   #takeUnflushed(): ReadonlyMap<string, Change> {
     const { latest } = this.#unflushed;
     this.#unflushed = new PendingChanges();
+    this.#isRepeatable = true;
     this.#setLatest([this.#unflushed, ...this.#latest.pending.layers]);
     return latest;
   }
 
-  #commit(changes: ReadonlyMap<string, Change>): void {
+  #commit(changes: ReadonlyMap<string, Change>, isRepeatable = false): void {
     const { layers, sequence } = this.#usable().pending;
     if (changes.size === 0) return;
     const { stamps } = this.#options;
@@ -254,20 +269,25 @@ export class Database {
       this.#unflushed.set(key, change.row, sequence + 1, this.#lastPinned);
     }
     this.#setLatest(layers, sequence + 1);
-    // A failure has reached `onFailure` by the time the promise rejects.
-    const flushInBackground = (): void => void this.flush().catch(() => undefined);
-    if (this.#unflushed.latest.size >= FLUSH_CHANGES) flushInBackground();
-    else
-      this.#timer ??= this.#options.runtime.timers.schedule(
-        FLUSH_DELAY_MS,
-        flushInBackground,
-        true,
-      );
+    this.#isRepeatable &&= isRepeatable;
+    const checkpointMs = isRepeatable ? this.#options.storage.engine.checkpointMs?.() : undefined;
+    if (this.#unflushed.latest.size >= FLUSH_CHANGES) this.#flushInBackground();
+    else this.#flushWithin(checkpointMs ?? FLUSH_DELAY_MS);
+  }
+
+  /** A failure has reached `onFailure` by the time the promise rejects. */
+  readonly #flushInBackground = (): void => void this.flush().catch(() => undefined);
+
+  #flushWithin(delayMs: number): void {
+    if (this.#due !== undefined && this.#due.delayMs <= delayMs) return;
+    this.#due?.timer.cancel();
+    const timer = this.#options.runtime.timers.schedule(delayMs, this.#flushInBackground, true);
+    this.#due = { timer, delayMs };
   }
 
   async #flush(): Promise<void> {
-    this.#timer?.cancel();
-    this.#timer = undefined;
+    this.#due?.timer.cancel();
+    this.#due = undefined;
     if (this.#failure !== undefined) throw this.#failure;
     if (this.#unflushed.latest.size === 0) return;
     let changes = this.#takeUnflushed();

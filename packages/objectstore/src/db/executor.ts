@@ -1,6 +1,6 @@
 import { loopSize } from '../common/loop-size.js';
 import { type ErrorRecord, isStoreError, StoreError, toErrorRecord } from '../model/errors.js';
-import type { Database } from './database.js';
+import type { Database, WriteOptions } from './database.js';
 import type { Command, CommandContext } from './definition.js';
 import { noteLevel } from './format.js';
 import { numberKey } from './keys.js';
@@ -25,6 +25,7 @@ export type CommandResult = { readonly result: unknown } | { readonly error: Err
 export const RESULTS = table<CommandResult>('_outcome');
 /** A result is found in its own period and the next. */
 const PERIOD_MS = loopSize(10 * 60_000, 10_000);
+const FROM_LOG: WriteOptions = { isRepeatable: true };
 
 export type AnyCommand = Command<unknown, unknown, unknown>;
 
@@ -50,13 +51,13 @@ export async function execute(
     return await database.write(async (tx) => {
       const earlier = await storedResultOf(tx, logged.requestId);
       return record(tx, earlier ?? { result: await command.apply(tx, args, context) });
-    });
+    }, FROM_LOG);
   } catch (error) {
     if (!isRefusal(error)) throw error;
     return await database.write(async (tx) => {
       await command.onRefusal?.(tx, args, context);
       return record(tx, { error: toErrorRecord(error) });
-    });
+    }, FROM_LOG);
   }
 }
 

@@ -35,6 +35,11 @@ import type { Place } from './place.js';
 import { isDatabase } from './trees.js';
 
 const PAGE_ROWS = loopSize(2048, 100);
+/**
+ * Each flush syncs twice in every copy. With a single copy the database is also the only second
+ * record of what its log has, so it is flushed within a second (spec: O-131a).
+ */
+const CHECKPOINT_MS = 60_000;
 
 /** Directories are below `root`, which stands for each copy's own folder. */
 export function mirroredEngine(
@@ -56,6 +61,8 @@ export function mirroredEngine(
   return {
     maxPendingChanges: engine?.maxPendingChanges,
     cacheBytes: engine?.cacheBytes,
+    checkpointMs: () =>
+      copies.members.length > 1 ? (engine?.checkpointMs?.() ?? CHECKPOINT_MS) : undefined,
     create: (directory) => open('create', directory),
     open: (directory, _, isThorough) => open(isThorough ? 'verify' : 'open', directory),
   };

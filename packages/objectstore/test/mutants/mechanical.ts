@@ -3,7 +3,7 @@ import ts from 'typescript';
 import { type Mutant, readSource, simulatedSources } from './mutant.js';
 
 const SYNCS =
-  /^(sync|datasync|syncDirectory|syncAncestors|syncLater|syncFiles|flush|writeThrough)$/;
+  /^(sync|datasync|syncDirectory|syncAncestors|syncLater|syncFiles|flush|secure|writeThrough)$/;
 const DELETIONS =
   /^(unlink|removeTree|removeBlockFiles|remove|purge|deleteContainer|forgetDeletions)$/;
 /** The decisions of the SCM that do nothing but permit a deletion. */

@@ -33,6 +33,7 @@ const SCENARIO = v.strictObject(
     ...{ containerBlocks: from(1), pipelinesPerNode: from(1), syncUs: from(0) },
     ...{ scrubIntervalMs: from(1), digestIntervalMs: from(1), durationMs: from(0) },
     ...{ backupIntervalMs: v.optional(from(1)), maxPendingChanges: v.optional(from(1)) },
+    checkpointMs: v.optional(from(1)),
     isCold: v.optional(v.boolean()),
     lacksLinks: v.optional(v.boolean()),
     hasHosts: v.optional(v.boolean()),

@@ -55,6 +55,8 @@ export interface Scenario {
   readonly backupIntervalMs?: number;
   /** Above this many unflushed changes, a database makes its writers wait. Default: its own. */
   readonly maxPendingChanges?: number;
+  /** How long repeatable changes wait for a flush in mirrored metadata. Default: a second. */
+  readonly checkpointMs?: number;
   /** Databases cache no row, so a prefetch is of no use either. */
   readonly isCold?: boolean;
   /** Each copy of the metadata has a process of its own. */
@@ -158,6 +160,7 @@ export function drawReplicated(seed: number): Scenario {
     faults: plan(random, kinds, 2 + random.below(7), durationMs),
     ...(random.chance(20) && { backupIntervalMs: 3000 }),
     ...(random.chance(20) && { maxPendingChanges: pick(random, [4, 30]) }),
+    ...(seed % 5 < 2 && { checkpointMs: 12_000 }),
     isCold: seed % 3 === 2,
     lacksLinks: seed % 7 === 3,
   };

@@ -1,4 +1,5 @@
 import type { Clock, Random } from '../../common/runtime.js';
+import { isSingleton } from '../../core/quorum.js';
 import type { RaftEngine } from '../../core/types.js';
 import { hexOf } from '../../proto/convert/identity-claim.js';
 import { LINEAGE_MAX, type Lineage, MARK_BYTES } from '../../protocol/lineage.js';
@@ -9,7 +10,7 @@ import type { KnownLeadership, StoredLineage } from '../../storage/meta/lineage-
 export interface OwnLineageDependencies {
   readonly engine: Pick<
     RaftEngine,
-    'role' | 'currentTerm' | 'commitIndex' | 'lastIndex' | 'termAt'
+    'role' | 'currentTerm' | 'commitIndex' | 'lastIndex' | 'termAt' | 'configuration'
   >;
   readonly random: Random;
   readonly clock: Clock;
@@ -22,6 +23,8 @@ export interface OwnLineageDependencies {
 const KNOWN_MAX = 2 * LINEAGE_MAX;
 /** How often the commit index is saved, where the log does not record it. */
 const COMMIT_INTERVAL_MS = 5_000;
+/** A group's only voter needs no saved index to start: it commits its whole log. */
+const LONE_COMMIT_INTERVAL_MS = 60_000;
 
 /** Of two descriptions of one leadership, the one that reaches further back, with any mark. */
 function merge(a: KnownLeadership, b: KnownLeadership): KnownLeadership {
@@ -95,7 +98,11 @@ export class OwnLineage {
   update(): void {
     this.#refresh();
     if (!this.#isCommitUnsaved) return;
-    if (this.#deps.clock.nowMs() - this.#savedAtMs >= COMMIT_INTERVAL_MS) this.#save();
+    const ageMs = this.#deps.clock.nowMs() - this.#savedAtMs;
+    if (ageMs < COMMIT_INTERVAL_MS) return;
+    if (ageMs >= LONE_COMMIT_INTERVAL_MS || !isSingleton(this.#deps.engine.configuration)) {
+      this.#save();
+    }
   }
 
   /** This member follows a leader with this lineage, or one that announces none. */

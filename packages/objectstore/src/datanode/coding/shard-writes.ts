@@ -5,6 +5,7 @@
  */
 
 import { levelOf } from '../../db/levels.js';
+import type { Transaction } from '../../db/types.js';
 import { MAX_BLOCK_BYTES } from '../../model/blocks.js';
 import { type Chunk, chunkOf, digestOf, lengthOf, matchesChunk } from '../../model/checksums.js';
 import { StoreError } from '../../model/errors.js';
@@ -124,19 +125,19 @@ export class ShardWrites {
     const trailer = this.#trailerOf(container, piece);
     if (data.length === 0 && trailer === undefined) {
       await container.ready;
-      this.#commit(container, request, piece);
-      return await this.#acknowledge(container, request, false);
+      return await this.#commit(container, request, piece, false);
     }
     // While the record is staged, compaction leaves its pack alone.
     const entry = { term: 0, index: localId };
+    let committed: Promise<void>;
     try {
       const record = await container.packs.append({ localId, chunk, data, trailer, entry });
       const stored = data.length === 0 ? piece : indexed({ ...piece, record }, trailer);
-      this.#commit(container, request, stored, record[0]);
+      committed = this.#commit(container, request, stored, trailer !== undefined, record[0]);
     } finally {
       container.packs.staged.delete(entry.index);
     }
-    await this.#acknowledge(container, request, trailer !== undefined);
+    await committed;
   }
 
   async #commitFile(container: Container, request: DatanodeRequest): Promise<void> {
@@ -147,9 +148,9 @@ export class ShardWrites {
     const trailer = this.#trailerOf(container, piece);
     const endsInTrailer = trailer !== undefined && (await file.writeTrailer(trailer, piece.length));
     await file.sync(true);
-    this.#commit(container, request, indexed(piece, trailer));
+    const committed = this.#commit(container, request, indexed(piece, trailer), endsInTrailer);
     container.openBlocks.delete(localId);
-    await this.#acknowledge(container, request, endsInTrailer);
+    await committed;
   }
 
   /** Also a piece that waits for its row gets one, from which a restore can rebuild that row. */
@@ -158,9 +159,9 @@ export class ShardWrites {
     return hasLevel ? encodeTrailer(container, piece) : undefined;
   }
 
-  async #acknowledge(container: Container, request: DatanodeRequest, hasTrailer: boolean) {
+  async #acknowledge(container: Container, request: DatanodeRequest, isRepeatable: boolean) {
     const { index } = this.#environment;
-    if (hasTrailer && this.#recoverable.has(container)) await index.capacity();
+    if (isRepeatable) await index.capacity();
     else {
       const isAnnounced = container.row.unindexedFrom !== undefined;
       await index.flush();
@@ -171,19 +172,31 @@ export class ShardWrites {
     }
   }
 
-  /** Records are committed in the order of their positions, so no later one is before `pack`. */
-  #commit(container: Container, request: DatanodeRequest, block: Block, pack?: number): void {
+  /**
+   * Adds the row at once, or throws. The promise resolves when a start would find the piece.
+   * Records are committed in the order of their positions, so no later one is before `pack`.
+   */
+  #commit(
+    container: Container,
+    request: DatanodeRequest,
+    block: Block,
+    hasTrailer: boolean,
+    pack?: number,
+  ): Promise<void> {
     const { index, metrics } = this.#environment;
     const { localId } = request;
     this.#checkWritable(container, request);
     // Ids grow, so a tombstone with this number covers the blocks so far, and no later ones.
     const commitSequenceId = Math.max(container.row.commitSequenceId, localId);
     const from = pack ?? container.row.unindexedFrom ?? 0;
-    index.write((tx) => {
+    const addRow = (tx: Transaction): void => {
       container.replace(tx, localId, [undefined, block]);
       container.recordPiece(tx, commitSequenceId, levelOf(tx) >= TRAILER_LEVEL ? from : undefined);
-    });
+    };
+    const isRepeatable = hasTrailer && this.#recoverable.has(container);
+    index.write(addRow, { isRepeatable });
     metrics.blockCommits.increment();
+    return this.#acknowledge(container, request, isRepeatable);
   }
 }
 

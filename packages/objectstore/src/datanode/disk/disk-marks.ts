@@ -3,9 +3,9 @@
  * from a copy, the index may lack blocks that the disk has, or list blocks that it lacks.
  *
  * The disk bears a random mark in a file, and the index has the same mark. Both get a new one at
- * each start and stop, and every few seconds of change. The index first lists the old and the new
- * mark, then the disk gets the new one, and then the index drops the old one, so that a crash at
- * any step leaves the disk's mark among those of the index.
+ * each start and stop, and within seconds after the index has flushed a change of a container. The
+ * index first lists the old and the new mark, then the disk gets the new one, and then the index
+ * drops the old one, so that a crash at any step leaves the disk's mark among those of the index.
  */
 
 import { readBuffer, replaceFile, unlessMissing } from '../../common/files.js';

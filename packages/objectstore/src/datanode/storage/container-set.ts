@@ -49,6 +49,8 @@ export class ContainerSet {
   readonly absent = new Set<number>();
   /** Counts the changes of containers. */
   changeCount = 0;
+  /** The value of `changeCount` when the last flush of the index began. */
+  flushedCount = 0;
   readonly #containers = new Map<number, Container>();
   readonly #environment: Environment;
   readonly #events: ContainerEvents;
@@ -307,6 +309,7 @@ export class ContainerSet {
     const { fs, files } = this.#environment;
     const unsynced = this.#unsynced;
     this.#unsynced = new Map();
+    this.flushedCount = this.changeCount;
     const unmarked = [...unsynced.values()].filter((one) => one.integrity !== 'unsynced');
     const syncs = [...unsynced].map(async ([path, container]) => {
       try {

@@ -18,6 +18,8 @@ export interface DatabaseEngine<Rows extends StoredRows = StoredRows> {
   readonly maxPendingChanges?: number | undefined;
   /** The memory for a database's recent rows. Default: 16 MiB. */
   readonly cacheBytes?: number | undefined;
+  /** How long repeatable changes may wait for a flush. Undefined: no longer than other changes. */
+  checkpointMs?(): number | undefined;
   /** Fills an empty directory. Its content is durable when the first write has resolved. */
   create(directory: string, fileSystem: VirtualFileSystem): Promise<Rows>;
   /**

@@ -99,13 +99,18 @@ export function heartbeats(run: Run): Observer {
     if (row === undefined)
       return knownTo(machine).has(`${report.containerId}`) ? undefined : 'no row';
     if (!PROGRESS.includes(row.state)) return undefined;
+    const [volume, path] = findDisk(machine, row.diskId) ?? [];
+    // A start gives a shard the sequence number of the last piece that has a trailer (O-52d).
+    const isRecovered = (): boolean =>
+      row.unindexedFrom !== undefined &&
+      (volume?.isHarmed === true ||
+        filesThatRecover(machine, report.containerId, report.commitSequenceId).length > 0);
     const isBehind =
       PROGRESS.indexOf(row.state) < PROGRESS.indexOf(report.state) ||
       (row.deletionSequence < report.deletionSequence &&
         !knownTo(machine).has(`${report.containerId} at ${report.deletionSequence}`)) ||
-      (row.state === 'open' && row.commitSequenceId < report.commitSequenceId);
+      (row.state === 'open' && row.commitSequenceId < report.commitSequenceId && !isRecovered());
     if (isBehind) return `the row ${JSON.stringify(row)}`;
-    const [volume, path] = findDisk(machine, row.diskId) ?? [];
     const folder = `${path}/containers/${report.containerId}`;
     // A fault may have taken the folder. One that it has left must be durable.
     const isThere =

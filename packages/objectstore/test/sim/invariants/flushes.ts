@@ -6,11 +6,14 @@ import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 
 const NAME = 'bounded buffers';
-/** The delay of a flush, and the time for the one before it. */
-const FLUSHED_WITHIN_MS = 1300;
+/** The time for the flush before the one that is due. */
+const FLUSH_MS = 300;
 const REQUEST_ID_AT = RESULTS.prefix.length + numberKey(0).length;
 
 export function flushes(run: Run): Observer {
+  const { disks, checkpointMs = 1000 } = run.scenario;
+  // Only a node with a second drive can have a second copy of its metadata (O-131a).
+  const withinMs = (disks > 0 ? checkpointMs : 1000) + FLUSH_MS;
   const stored = new Set<string>();
   const answeredAtMs = new Map<string, number>();
   return {
@@ -33,7 +36,7 @@ export function flushes(run: Run): Observer {
     onTick() {
       for (const [id, atMs] of run.isCalm && !run.isHealing ? answeredAtMs : []) {
         if (stored.has(id)) answeredAtMs.delete(id);
-        else if (run.nowMs - atMs > FLUSHED_WITHIN_MS) {
+        else if (run.nowMs - atMs > withinMs) {
           run.fail(NAME, `no member has flushed the commit that was answered at ${atMs} ms`);
         }
       }

@@ -120,6 +120,7 @@ function engineOf(run: Run, machine: Machine, process: SimProcess): InstanceEngi
   return {
     salvage: engine.salvage,
     maxPendingChanges: run.scenario.maxPendingChanges,
+    checkpointMs: () => run.scenario.checkpointMs ?? 1000,
     cacheBytes: run.scenario.isCold ? 0 : undefined,
     create: async (directory, fs) => watch(directory, await engine.create(directory, fs)),
     open: async (directory, fs) => watch(directory, await engine.open(directory, fs)),
