@@ -1,11 +1,12 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
+import { getPriority } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import type { SeedOrder } from './seed-process.js';
 import type { SeedReport } from './totals.js';
 
-/** More than a hundred times the longest run observed. */
-const ENDLESS_MS = 600_000;
+/** More than a hundred times the longest run. At a low priority a run may wait long for a core. */
+const ENDLESS_MS = getPriority() > 0 ? 3_600_000 : 600_000;
 const PROGRAM = fileURLToPath(new URL('./seed-process.js', import.meta.url));
 
 /**

@@ -160,7 +160,7 @@ export function drawReplicated(seed: number): Scenario {
     faults: plan(random, kinds, 2 + random.below(7), durationMs),
     ...(random.chance(20) && { backupIntervalMs: 3000 }),
     ...(random.chance(20) && { maxPendingChanges: pick(random, [4, 30]) }),
-    ...(seed % 5 < 2 && { checkpointMs: 12_000 }),
+    ...(seed % 11 < 5 && { checkpointMs: 12_000 }),
     isCold: seed % 3 === 2,
     lacksLinks: seed % 7 === 3,
   };
