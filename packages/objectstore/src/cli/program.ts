@@ -15,6 +15,7 @@ import { refuseEmptyValues } from './arguments.js';
 import { addDemoCommand } from './demo/demo-command.js';
 import { NAME } from './help/commands.js';
 import { addHelp } from './help/help.js';
+import { withPage } from './manual.js';
 import { addImportCommand } from './minio/import-command.js';
 import { addRestoreCommands } from './node/restore-commands.js';
 import { addStartCommand } from './node/start-command.js';
@@ -65,7 +66,7 @@ export async function runCommand(args: readonly string[], create = createProgram
     if (args.includes('--json')) {
       printJson<'failure'>({ error: failureOf(error) });
     }
-    console.error(`${NAME}: ${lineOf(error)}`);
+    console.error(`${NAME}: ${withPage(lineOf(error), error)}`);
     return exitCodeOf(error);
   }
 }
