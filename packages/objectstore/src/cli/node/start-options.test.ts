@@ -74,3 +74,14 @@ test('KONTIKI_SET has settings, and --set overrides them', (t) => {
   process.env.KONTIKI_SET = 's3.threads = 3';
   assert.throws(() => optionsWith('s3.threads', '2'), /KONTIKI_SET has "s3.threads"/);
 });
+
+test('only a node that nobody else writes to does without threads for its ports', () => {
+  const threadsWith = (flags) =>
+    nodeOptionsOf({ logLevel: 'warn', ...flags }, 'default', NULL_LOGGER).datanode.settings
+      .portThreads;
+  assert.equal(threadsWith({}), 0);
+  assert.equal(threadsWith({ set: [['datanode.portThreads', '2']] }), 2);
+  assert.equal(threadsWith({ ozone: true }), undefined);
+  assert.equal(threadsWith({ join: ['a:1'] }), undefined);
+  assert.equal(threadsWith({ peers: ['a:1', 'b:1', 'c:1'] }), undefined);
+});
