@@ -33,7 +33,7 @@ import type {
 import { checkOwnProgress } from './own-progress.js';
 import { provenReadIndex, readIndex } from './read-index.js';
 import { commitSend, nextFor, standInHeartbeat } from './replicate.js';
-import { onAppendReply, onAppendStreamEnded } from './replies.js';
+import { onAppendReply, onAppendStreamEnded, onHeartbeatsDropped } from './replies.js';
 import { createRoleChanges } from './roles.js';
 import { checkStaging } from './staging.js';
 import { CoreState } from './state.js';
@@ -474,6 +474,10 @@ class Engine implements RaftEngine {
     nowMs: number,
   ): void {
     onAppendStreamEnded(this.#at(nowMs), peerId, epoch, failed, clean);
+  }
+
+  onHeartbeatsDropped(peerId: RaftPeerId, epoch: number, nowMs: number): void {
+    onHeartbeatsDropped(this.#at(nowMs), peerId, epoch);
   }
 
   followers(nowMs: number): FollowerInfo[] {

@@ -352,3 +352,19 @@ test('reads waiting for a member complete when it is removed and only the leader
   single.flush();
   assert.equal(single.take('readReady')[0]?.readId, 7);
 });
+
+test('a read does not wait for a heartbeat whose reply was dropped with its stream', () => {
+  const single = new SingleEngine(freshState('n1,n2'));
+  single.lead(['n2']);
+  single.replicate('n2');
+  single.apply();
+  const { engine, nowMs } = single;
+  engine.readIndex(7, nowMs);
+  const offer = engine.nextFor('n2', nowMs);
+  assert.equal(offer.kind, 'heartbeat');
+  engine.commitSend('n2', offer.token, 0, nowMs);
+  engine.readIndex(8, nowMs);
+  assert.equal(engine.nextFor('n2', nowMs).kind, 'idle');
+  engine.onHeartbeatsDropped('n2', offer.token.epoch, nowMs);
+  assert.equal(engine.nextFor('n2', nowMs).kind, 'heartbeat');
+});

@@ -154,3 +154,11 @@ export function onAppendStreamEnded(
   repeatConfirmation(s, record);
   s.wake(record);
 }
+
+/** Reads and the commit index would otherwise wait until those heartbeats have expired. */
+export function onHeartbeatsDropped(s: CoreState, peerId: RaftPeerId, epoch: number): void {
+  const record = s.leader?.recordOf(peerId, epoch);
+  if (record === undefined) return;
+  record.pendingHeartbeats.length = 0;
+  repeatConfirmation(s, record);
+}

@@ -317,6 +317,8 @@ export interface RaftEngine {
     clean: boolean,
     nowMs: number,
   ): void;
+  /** The appender has left the stream of its heartbeats, so those in flight get no reply. */
+  onHeartbeatsDropped(peerId: RaftPeerId, epoch: number, nowMs: number): void;
 
   followers(nowMs: number): FollowerInfo[];
   /** The match index as in `followers`, without allocating; undefined for an unknown follower. */

@@ -52,6 +52,10 @@ export class ReplaceableChannel implements RpcChannel {
     this.#startOver(RETIRED_MS);
   }
 
+  giveUpStreams(): void {
+    if (this.state !== 'closed') this.#channel.giveUpStreams?.();
+  }
+
   #startOver(graceMs: number): void {
     const old = this.#channel;
     if (old.state === 'closed') return;

@@ -214,6 +214,12 @@ export interface RpcChannel {
    */
   readonly load?: ChannelLoad | undefined;
   /**
+   * Asks the open streams to continue on another channel.
+   *
+   * @internal
+   */
+  giveUpStreams?(): void;
+  /**
    * Opens a bidirectional stream. While connecting, messages are buffered (bounded by the stream's
    * high-water mark).
    */

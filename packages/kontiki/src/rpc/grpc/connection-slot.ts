@@ -192,14 +192,21 @@ export class ConnectionSlot {
 
   #onAttemptFailed(error: ConnectionError): void {
     this.#lastError = error;
-    const { clock, random } = this.#options.runtime;
-    this.#backoffUntilMs = clock.nowMs() + this.#nextBackoffMs(random);
+    const { clock, random, timers } = this.#options.runtime;
+    const backoffMs = this.#nextBackoffMs(random);
+    this.#backoffUntilMs = clock.nowMs() + backoffMs;
     this.#failures++;
+    // The server asks only once, and streams that wait to move make no attempt of their own.
+    if (this.#moving.size > 0) timers.schedule(backoffMs, () => this.#resumeMove(), true);
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const stream of waiting) {
       stream.fail(localStatus(StatusCode.UNAVAILABLE, error.message, error));
     }
+  }
+
+  #resumeMove(): void {
+    if (this.#moving.size > 0 && !this.#closed && this.#current === undefined) this.#connect();
   }
 
   #nextBackoffMs(random: Random): number {

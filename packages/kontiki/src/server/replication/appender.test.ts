@@ -32,6 +32,7 @@ class Fixture {
   sends = 0;
   opened = 0;
   halfClosed = 0;
+  dropped = 0;
   nowMs = 0;
   isBroughtUp = false;
   readonly standIns: string[] = [];
@@ -53,6 +54,7 @@ class Fixture {
       standInHeartbeat: () =>
         this.isBroughtUp ? undefined : { ...header, callId: 7, initializing: false },
       onAppendReply: () => undefined,
+      onHeartbeatsDropped: () => void this.dropped++,
       onAppendStreamEnded: (_peerId: string, _epoch: number, _failed: unknown, clean: boolean) => {
         this.ended.push(clean);
         this.offer = { kind: 'idle', untilMs: 50 };
@@ -245,4 +247,13 @@ test('each stream has a stand-in heartbeat until the appender stops', () => {
   assert.deepEqual(f.standIns.splice(0), ['over', '7 0']);
   f.appender.stop();
   assert.deepEqual(f.standIns, ['over']);
+});
+
+test('the engine learns that heartbeats on a stream that has moved get no reply', () => {
+  const f = new Fixture();
+  f.offer = { kind: 'heartbeat', token: TOKEN };
+  f.room = false;
+  f.appender.pump();
+  f.listener?.onMoveRequested?.();
+  assert.deepEqual([f.dropped, f.ended], [1, []]);
 });

@@ -176,14 +176,19 @@ export class Appender {
     this.#entriesStream = undefined;
     this.#isMoving = false;
     this.#full = false;
-    if (!this.#stubs.hasHeartbeatChannel) this.#heartbeatsFull = false;
+    if (!this.#stubs.hasHeartbeatChannel) this.#dropHeartbeats();
+  }
+
+  #dropHeartbeats(): void {
+    this.#heartbeatsFull = false;
+    this.#hooks.engine.onHeartbeatsDropped(this.peerId, this.epoch, this.#hooks.nowMs());
   }
 
   #onMoveRequested(stream: AppendSender): void {
     if (stream === this.#entriesStream) this.#isMoving = true;
     else if (stream === this.#heartbeatStream) {
       this.#heartbeatStream = undefined;
-      this.#heartbeatsFull = false;
+      this.#dropHeartbeats();
     } else return;
     this.pumpAtMs = 0;
   }

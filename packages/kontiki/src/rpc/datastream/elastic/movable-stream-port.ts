@@ -54,7 +54,7 @@ export class MovableStreamPort implements PacketServer {
 
   flows(): Flow[] {
     const port = this.#port;
-    if (port.isClosed) return [];
+    if (!port.isMovable) return [];
     return this.#options.connections.flows((one, to) => port.planMove(to, () => one.requestMove()));
   }
 

@@ -47,6 +47,7 @@ const sendBuffers = packetBuffers(true, nodeRuntime().timers);
  * packet. A sender that reads none is still not read either, only that much later.
  */
 const REPLIES_AHEAD_MAX = 64;
+const THREAD_ENDED = 'the worker thread of the connection has ended';
 
 /** The thread in which the sockets are. */
 export interface StreamCarrier {
@@ -99,6 +100,7 @@ export class StreamEnds {
     accept: AcceptHandler,
     copyOf: number | undefined,
   ): Promise<ThreadListener> {
+    if (!this.#isAlive) throw new RaftIOException(THREAD_ENDED);
     const id = ++this.#lastId;
     const server: RemoteServer = {
       options,
@@ -124,7 +126,7 @@ export class StreamEnds {
   /** The thread has exited, or no longer serves these connections. */
   onExit(): void {
     this.#isAlive = false;
-    const error = new RaftIOException('the worker thread of the connection has ended');
+    const error = new RaftIOException(THREAD_ENDED);
     for (const write of this.#writes.keys()) take(this.#writes, write)?.();
     for (const id of this.#listeners.keys()) take(this.#listeners, id)?.onClose(error);
     for (const id of this.#servers.keys()) this.#endServer(id, error);

@@ -235,3 +235,30 @@ test('a call that has timed out is not repeated on its connection', async () => 
     await stop();
   }
 });
+
+test('after a late call, entries are asked to leave their connection, and heartbeats are not', async () => {
+  const { stubs, relay, stop } = await start();
+  const groupId = GROUPS[0]!;
+  const route = { from: 'n0', to: 'n1', groupId, identity: undefined };
+  const asked: string[] = [];
+  const use = (name: string, open: PeerStubs['joinHeartbeats']) =>
+    new Promise((onReply) => {
+      const onMoveRequested = () => void asked.push(name);
+      const listener = { onReply, onMoveRequested, onDrain() {}, onEnd() {} };
+      open
+        .call(stubs, groupId, listener)
+        .send({ ...HEADER, raftGroupId: groupId.bytes, callId: 1 }, []);
+    });
+  const call = () =>
+    new Promise((resolve) => stubs.startLeaderElection(route, { term: 1, index: 1 }, resolve));
+  try {
+    await Promise.all([use('entries', stubs.openAppendStream), use('beats', stubs.joinHeartbeats)]);
+    await call();
+    relay.lose();
+    await call();
+    await call();
+    assert.deepEqual(asked, ['entries']);
+  } finally {
+    await stop();
+  }
+});

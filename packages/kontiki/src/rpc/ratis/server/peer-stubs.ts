@@ -238,9 +238,16 @@ export class PeerStubs {
     for (const channel of this.#channels) channel.close(graceMs);
   }
 
-  /** What has silenced one connection has probably hit the idle ones too. */
+  /**
+   * What has silenced one connection has probably hit the idle ones too. A retired connection no
+   * longer follows the load, so entries leave it once their replies have come. Heartbeats stay,
+   * because only their silence shows that those replies never will.
+   */
   #retireAll(): void {
-    for (const channel of this.#channels) channel.retire();
+    for (const channel of this.#channels) {
+      if (channel !== this.#heartbeats) channel.giveUpStreams();
+      channel.retire();
+    }
   }
 
   #head(route: CallRoute) {

@@ -193,6 +193,39 @@ describe('the elastic pool', () => {
     });
   }
 
+  const neverForks = canHandOver() || skip;
+  it('starts threads only once for a port that none can serve', { skip: neverForks }, async () => {
+    await using run = await start('server', testPool(2, undefined, 0));
+    run.machine.mainIsBusy = true;
+    await until('a warning', () => run.lines.length > 0);
+    await until('no thread', () => run.pool.threadCount === 0);
+    const checks = run.machine.checks;
+    await until('more checks', () => run.machine.checks > checks + 20);
+    await run.progress();
+    assert.deepEqual([run.workers.length, run.lines.length, run.sender.failures], [2, 1, []]);
+  });
+
+  it('moves a stream whose first new connection was refused', async () => {
+    const plain = new GrpcTransport();
+    const { server, target } = await listen(plain, 2);
+    const channel = plain.createChannel(target, { tls, limits });
+    const sender = startSender(channel);
+    await until('replies', () => sender.replies > 0);
+    const other = connect(server.address.port, '127.0.0.1').on('error', () => undefined);
+    try {
+      await until('a full port', () => server.socketCount === 2);
+      server.requestMove();
+      await until('a refusal', () => channel.state === 'backoff');
+      other.destroy();
+      await until('the move', () => sender.moves > 0);
+      assert.deepEqual(sender.failures, []);
+    } finally {
+      other.destroy();
+      await new Promise<void>((resolve) => channel.close(0, resolve));
+      await server.close(0);
+    }
+  });
+
   it('starts no thread for a busy main thread without bulk traffic', async () => {
     const { pool, machine, transport } = testPool();
     const { server } = await listen(transport);

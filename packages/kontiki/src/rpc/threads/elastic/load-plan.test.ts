@@ -25,6 +25,10 @@ describe('the plan of the elastic pool', () => {
     assert.equal(threadLoadOf(thread(0.02, flow('a', 5))).busy, 0.02);
   });
 
+  it('keeps no thread for the small messages that follow a burst', () => {
+    assert.equal(threadLoadOf(thread(0.6)).busy, 0);
+  });
+
   it('spreads the connections of a busy main thread, and leaves those of a calm one', () => {
     const flows = [flow('a', 50), flow('b', 30), flow('c', 20)];
     const idle = [thread(0), thread(0)];

@@ -37,12 +37,13 @@ export function mainLoadOf({ busy, flows }: ThreadFacts<FlowFacts>, processCores
 
 /**
  * The load of an I/O thread. Traffic that could start threads again never counts as calm, or the
- * threads would come and go under a steady load.
+ * threads would come and go under a steady load. Small messages start no thread, so they keep none.
  */
 export function threadLoadOf({ busy, flows }: ThreadFacts<FlowFacts>): Load {
   const bytes = bytesOf(flows);
   const leastBusy = bytes >= (SATURATED * BULK_BYTES_PER_CPU_SECOND) / 2 ? 0.1 : 0;
-  return { busy: Math.max(busy, leastBusy), requests: bytes, connections: flows.length };
+  const bulkBusy = flows.length === 0 ? 0 : Math.max(busy, leastBusy);
+  return { busy: bulkBusy, requests: bytes, connections: flows.length };
 }
 
 /**

@@ -99,6 +99,10 @@ export class MovableChannel implements RpcChannel, PoolMember {
     if (this.#current.channel !== this.#home) this.#current.channel.resetBackoff();
   }
 
+  giveUpStreams(): void {
+    this.#current.channel.giveUpStreams();
+  }
+
   close(graceMs: number, done?: () => void): void {
     this.#isClosed = true;
     const channels = [this.#home, ...[...this.#inThreads].map(({ channel }) => channel)];

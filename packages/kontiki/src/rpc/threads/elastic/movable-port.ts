@@ -7,6 +7,8 @@ import type { MovableContext } from './pool-member.js';
 
 /** Node's default for a listening socket. */
 const BACKLOG = 511;
+/** After no thread could accept for the port, its traffic starts none for this long. */
+const FAILURE_PAUSE_MS = 300_000;
 
 /** A server's part in one thread. */
 export interface PortListener {
@@ -68,6 +70,7 @@ export class MovablePort<Listener extends PortListener> {
   #changing: Promise<void> | undefined;
   #hasWarned = false;
   #isClosed = false;
+  #movableFromMs = Number.NEGATIVE_INFINITY;
 
   constructor(owner: PortOwner<Listener>, context: MovableContext) {
     this.#owner = owner;
@@ -76,6 +79,11 @@ export class MovablePort<Listener extends PortListener> {
 
   get isClosed(): boolean {
     return this.#isClosed;
+  }
+
+  /** Whether its connections count as traffic that threads could take over. */
+  get isMovable(): boolean {
+    return !this.#isClosed && this.#context.runtime.clock.nowMs() >= this.#movableFromMs;
   }
 
   /** Calls `request` once threads accept the port's connections, or never if none can. */
@@ -139,7 +147,11 @@ export class MovablePort<Listener extends PortListener> {
         : await runForks(steps, this.#context, () => this.#isClosed);
     // The descriptor had to stay open while it was being copied.
     if (this.#parked !== undefined) home?.stopAccepting();
-    if (failure === undefined || this.#hasWarned || this.#isClosed) return;
+    if (failure === undefined || this.#isClosed) return;
+    if (this.accepting.size === 0) {
+      this.#movableFromMs = this.#context.runtime.clock.nowMs() + FAILURE_PAUSE_MS;
+    }
+    if (this.#hasWarned) return;
     this.#hasWarned = true;
     const cause = `its socket cannot be copied: ${messageOf(failure)}`;
     const advice = 'Set the size of its worker group, so that the threads start with the server';

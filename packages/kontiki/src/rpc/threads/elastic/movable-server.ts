@@ -48,7 +48,9 @@ export class MovableServer implements RpcServer, PoolMember {
           listener.listen({ port: this.address.port, accepting, descriptor }),
         onCheck: (targets) => {
           this.#shareConnectionLimit();
-          if (targets.length > 0) this.#targets = [...targets];
+          // A thread that has ended must not stay here, since it holds the pool's buffers.
+          const kept = targets.length > 0 ? targets : this.#targets;
+          this.#targets = kept.filter((thread) => this.#port.accepting.has(thread));
         },
       },
       context,
@@ -108,7 +110,7 @@ export class MovableServer implements RpcServer, PoolMember {
         moveTo: (to: ThreadLink) => port.planMove(to, () => part.requestMove(address)),
       }));
     const inThreads = [...port.listeners].flatMap(([thread, part]) => flowsOf(thread, part));
-    return port.isClosed ? [] : [...flowsOf(undefined, this.#home), ...inThreads];
+    return port.isMovable ? [...flowsOf(undefined, this.#home), ...inThreads] : [];
   }
 
   follow(): void {

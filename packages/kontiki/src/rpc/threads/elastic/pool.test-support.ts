@@ -5,7 +5,11 @@ import { ThreadedTransport } from '../transport.js';
 import { ElasticPool } from './elastic-pool.js';
 
 /** A pool on a machine whose main thread is as busy as the test says, with its log lines. */
-export function testPool(threadsMax = 2, createThread: CreateThread = createWorker) {
+export function testPool(
+  threadsMax = 2,
+  createThread: CreateThread = createWorker,
+  pauseMsMax = 1_000,
+) {
   const workers: Worker[] = [];
   const lines: string[] = [];
   const machine = {
@@ -31,7 +35,7 @@ export function testPool(threadsMax = 2, createThread: CreateThread = createWork
   };
   const transport = new ThreadedTransport({
     ...{ clientThreads: 0, serverThreads: 0, logger },
-    elastic: { pool, clients: true, servers: true, pauseMsMax: 1_000 },
+    elastic: { pool, clients: true, servers: true, pauseMsMax },
   });
   return { pool, machine, transport, workers, lines };
 }
