@@ -31,8 +31,10 @@ export const hasUnverifiedEmail = (claims: TokenClaims): boolean =>
  * with more than 200 groups. In its implicit flow, Entra ID sends `hasgroups` instead.
  */
 export function isLeftOut(claims: TokenClaims, name: string): boolean {
+  // The token lists only claims of its top level, such as `realm_access` for `realm_access.roles`.
+  const listed = Object.keys(claims['_claim_names'] ?? {});
   const isElsewhere =
-    find(claims['_claim_names'], name) !== undefined ||
+    listed.some((one) => name === one || name.startsWith(`${one}.`)) ||
     (name === 'groups' && /^true$/i.test(`${valuesOfClaim(claims, 'hasgroups')}`));
   return isElsewhere && !hasClaim(claims, name);
 }

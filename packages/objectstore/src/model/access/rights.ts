@@ -14,7 +14,7 @@ import {
   withPrefix,
 } from './decide.js';
 import { parseMinioPolicy } from './minio-policy.js';
-import { matches, type Pattern } from './patterns.js';
+import { matchesWarily, type Pattern } from './patterns.js';
 import { parsePolicy, resourcesFor, type Statement } from './policy.js';
 import { followsMinio, hasAnyPolicy, hasOnlyPolicies } from './principal.js';
 import { valuesOf } from './request-values.js';
@@ -135,8 +135,9 @@ export function isBucketShown(principal: Principal, bucket: AccessTarget): boole
       (one) =>
         !one.isDeny &&
         one.actions.has('ListAllMyBuckets') &&
-        resourcesFor(one, 'ListBucket').some((pattern) => matches(pattern, name, values)) !==
-          one.isNotResource,
+        resourcesFor(one, 'ListBucket').some((pattern) =>
+          matchesWarily(pattern, name, values, one.isNotResource),
+        ) !== one.isNotResource,
     );
   if (limitPolicy !== undefined && !isListedAtMinio(limitPolicy)) return false;
   if (attached.some(({ text }) => isListedAtMinio(text))) return true;
@@ -146,7 +147,9 @@ export function isBucketShown(principal: Principal, bucket: AccessTarget): boole
     ({ isDeny, actions, resources, isNotResource }) =>
       !isDeny &&
       [...actions].some((action) => ACTIONS[action].of !== 'service') &&
-      resources.some((pattern) => matches(bucketPart(pattern), name, values)) !== isNotResource,
+      resources.some((pattern) =>
+        matchesWarily(bucketPart(pattern), name, values, isNotResource),
+      ) !== isNotResource,
   );
 }
 

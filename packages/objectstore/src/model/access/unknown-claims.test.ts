@@ -1,8 +1,10 @@
 /** An unknown claim never grants what some value of that claim would not (spec: O-150d). */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { isLeftOut } from './claims.js';
 import { decideAccess } from './decide.js';
 import { ARN, keyPolicy, variable } from './policies.test-support.js';
+import { isBucketShown } from './rights.js';
 
 const UNKNOWN = { groups: { _claim_names: ['groups'] }, email: { email_verified: ['false'] } };
 const VALUES = [[], ['a'], ['b'], ['a', 'b']];
@@ -79,4 +81,28 @@ test('a Deny that reads an unknown claim still holds only for its own resources'
   const isAllowed = (key) =>
     decideAccess({ principal, bucket, key, action: 'GetObject' }).isAllowed;
   assert.deepEqual(['x/secret', 'x/open'].map(isAllowed), [false, true]);
+});
+
+test('a listing shows no bucket that some value of an unknown claim would hide', () => {
+  const list = { Effect: 'Allow', Action: 's3:*' };
+  const bucket = { volume: 's3v', name: 'files', owner: 'other' };
+  for (const statement of [
+    { ...list, NotResource: `${ARN}${variable('jwt:groups')}` },
+    { ...list, Resource: `${ARN}${variable("jwt:groups, 'files'")}` },
+  ]) {
+    for (const kind of ["a key's", 'an attached']) {
+      const { principal } = KINDS[kind]([statement]);
+      const isShown = (claims) => isBucketShown({ user: 'a', claims, ...principal }, bucket);
+      assert.deepEqual([{}, UNKNOWN.groups].map(isShown), [true, false], kind);
+    }
+  }
+});
+
+test('a nested claim is left out together with the claim that holds it', () => {
+  const claims = { _claim_names: { realm: 'src1' } };
+  const names = ['realm', 'realm.roles', 'realms.roles'];
+  assert.deepEqual(
+    names.map((name) => isLeftOut(claims, name)),
+    [true, true, false],
+  );
 });

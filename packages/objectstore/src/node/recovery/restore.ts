@@ -318,8 +318,9 @@ class Restore {
   async #stageService(name: ServiceName, [origin, log]: Start) {
     const seeded = await this.#staging.addService(name, origin, log);
     if (seeded.logProblem === undefined) return seeded;
-    const usually =
-      isBackup(origin) || origin === 'empty' ? '' : ': usually the changes of the last second';
+    const span =
+      'the last second, or the last minute on a node with several copies of its metadata';
+    const usually = isBackup(origin) || origin === 'empty' ? '' : `: usually those of ${span}`;
     const lost = `Any change after the entry ${seeded.appliedIndex} is lost${usually}`;
     this.#warn(`the log in ${log?.path} cannot be used in full (${seeded.logProblem}). ${lost}`);
     return seeded;

@@ -47,6 +47,9 @@ export function checkPolicyClaim({ claim }: Provider, claims: TokenClaims, mayHa
 export function checkKeepsStored(given: TokenClaims, stored: TokenClaims = {}): void {
   const name = valuesOfClaim(given, LEFT_OUT).find((one) => hasClaim(stored, one));
   if (name !== undefined) throw leftOut(name);
+  if (!hasUnverifiedEmail(given) || !hasClaim(stored, 'email')) return;
+  const what = "The token's email address is not verified, so the user's rights stay as they were";
+  throw refusal('AccessDenied', `${what}. Verify the address at the provider.`);
 }
 
 /** What the token says about a claim, for the middle of a sentence. */

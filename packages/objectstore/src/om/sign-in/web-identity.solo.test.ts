@@ -7,6 +7,7 @@ import { inflateRawSync } from 'node:zlib';
 import { STS } from '@aws-sdk/client-sts';
 import { UnsecuredJWT } from 'jose';
 import { reviewStoredProviders } from '../../cli/node/minio-providers.js';
+import { IdentityAdmin } from '../../client/access/identity-admin.js';
 import { ARN, keyPolicy, variable } from '../../model/access/policies.test-support.js';
 import { startObjectStore } from '../../node/embedded.js';
 import { HttpClient, outcome } from '../../s3/test/http-client.test-support.js';
@@ -410,13 +411,14 @@ test("an unknown claim satisfies a Deny in a named policy and in a bucket's", as
 test('a token that cannot tell a claim is refused, and the stored rights stay', async () => {
   await declare({ name: 'entra', clientId: 'entra', claim: 'roles' });
   const known = { sub: 'kept', aud: 'entra', roles: 'readwrite' };
-  const session = await assume({ ...known, groups: ['staff'] }, 'entra');
+  const session = await assume({ ...known, groups: ['staff'], email: 'a@b.test' }, 'entra');
   for (const [claims, reason] of [
     [{ ...known, ...ELSEWHERE }, /leaves out the claim "groups"/],
     [
       { ...known, roles: undefined, _claim_names: { roles: 'src1' } },
       /leaves out the claim "roles"/,
     ],
+    [{ ...known, email: 'c@b.test', email_verified: false }, /address is not verified/],
     [{ ...known, roles: undefined }, /Send the access token too/],
   ]) {
     assert.match((await assume(claims, 'entra')).result, reason);
@@ -441,4 +443,21 @@ test('a logout token gets no session, and an unverified address is not called ab
   assert.match(await resultOf({ events }), /reports a logout/);
   assert.equal(await resultOf({ events: ['meetup'] }), '200');
   assert.match(await resultOf({ email_verified: false }), /is an address that is not verified/);
+});
+
+test("a service account's own Deny does not lapse for a claim that is not recorded", async () => {
+  await assume({ sub: 'limited', groups: 'readwrite' });
+  const all = { Action: 's3:*', Resource: `${ARN}files/*` };
+  const putWith = async (claim) => {
+    const Condition = { StringEquals: { [claim]: 'other' } };
+    const limitPolicy = keyPolicy(all, { ...all, Effect: 'Deny', Condition });
+    const identities = new IdentityAdmin(om, 'operator');
+    const [id, secret] = [claim.replace(':', '-'), 'a-long-secret'];
+    await identities.createAccount('oidc:staff:limited', { id, secret, limitPolicy });
+    return await put({
+      client: new HttpClient(port, { accessKeyId: id, secretAccessKey: secret }),
+    });
+  };
+  assert.equal(await putWith('jwt:sub'), '200');
+  assert.match(await putWith('jwt:scope'), /^403/);
 });

@@ -128,9 +128,10 @@ export function effectiveKey(reader: Reader, key: AccessKey): EffectiveKey {
   const groups = (holder.groups ?? []).map((name) => requireGroup(reader, name));
   const names = new Set([holder, ...groups].flatMap(({ policyNames = [] }) => policyNames));
   const policies = [...names].map((name) => requirePolicy(reader, name));
+  const limit = key.limitPolicy === undefined ? [] : [{ name: key.id, text: key.limitPolicy }];
   const suspension =
     suspensionOf([key, holder], groups, policies) ??
-    (holder.signIn && whyUnenforceable(policies, holder.claims));
+    (holder.signIn && whyUnenforceable([...policies, ...limit], holder.claims));
   if (suspension !== undefined) return { ...inherited, suspension };
   if (policies.length === 0) return inherited;
   // No built-in policy denies anything, so this is exactly what an administrator may do.
@@ -159,7 +160,7 @@ function suspensionOf(
 
 /** A provider's user would get more from such a policy than it says. */
 export function whyUnenforceable(
-  policies: readonly NamedPolicy[],
+  policies: readonly Pick<NamedPolicy, 'name' | 'text'>[],
   claims: TokenClaims = {},
 ): string | undefined {
   for (const { name, text } of policies) {

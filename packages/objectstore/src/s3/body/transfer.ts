@@ -71,7 +71,9 @@ export function store<Result>(
   commit: Commit<Result>,
 ): Promise<Result> {
   const { length = Number.POSITIVE_INFINITY } = payload;
-  return (length <= WHOLE_BODY_BYTES ? storeWhole : storeLarge)(call, payload, options, commit);
+  const run = (): Promise<Result> =>
+    (length <= WHOLE_BODY_BYTES ? storeWhole : storeLarge)(call, payload, options, commit);
+  return payload.isStored ? call.services.copies.run(run) : run();
 }
 
 async function storeWhole<Result>(
@@ -190,7 +192,7 @@ async function writeLarge(
 ): Promise<WrittenData> {
   const { transfers, bursts } = services;
   const { signal } = exchange;
-  if (payload.isStored) return await services.copies.run(() => write(payload, { signal }));
+  if (payload.isStored) return await write(payload, { signal });
   using intake = new Intake(payload, { services, exchange });
   await intake.fill(SAMPLE_BYTES);
   if (!intake.isSlow && transfers.tryAcquire()) {
