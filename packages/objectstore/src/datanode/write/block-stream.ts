@@ -116,12 +116,27 @@ export class BlockSink implements DataStreamSink {
   }
 }
 
-/** Raft warns of every failed stream, but one for a container that has just closed is routine. */
+/** The reasons for which a healthy member refuses a data stream. */
+const ROUTINE_REFUSALS = [
+  // The writer has not heard yet that the container or its pipeline is closed.
+  /container \d+ is closed$/,
+  /group-\w+ not found\.$/,
+  // The writer has left this member behind, and its log entry has overtaken the stream's packets or
+  // the stream's header (spec: O-172).
+  /the block no longer takes this data stream$/,
+  /was written or deleted before$/,
+];
+
+/**
+ * Raft warns of every failed stream. The routine refusals are recognized by their text, because the
+ * earlier members of a chain get nothing else.
+ */
 export function withRoutineRefusals(logger: Logger): Logger {
   return {
     isEnabled: (level) => logger.isEnabled(level),
     log(level, message, fields) {
-      const isRoutine = level === 'warn' && /data stream .* container \d+ is closed$/.test(message);
+      const isFailedStream = level === 'warn' && /data stream \S+ failed: /.test(message);
+      const isRoutine = isFailedStream && ROUTINE_REFUSALS.some((one) => one.test(message));
       if (!isRoutine) logger.log(level, message, fields);
       else if (logger.isEnabled('debug')) logger.log('debug', message, fields);
     },
