@@ -114,7 +114,7 @@ export class NodeCore {
       onServed: audit?.recordCall,
       membersOf: (service) =>
         service === 'node' ? [] : afterMoves(this.#record, this.#record.cluster?.[service] ?? []),
-      isOtherNode: (address) => this.#links.isOtherNode(address),
+      isOtherNode: (...meant) => this.#links.isOtherNode(...meant),
       forward: (...call) => this.#links.forward(...call),
     });
     this.#startId = Buffer.from(runtime.random.bytes(12)).toString('base64url');

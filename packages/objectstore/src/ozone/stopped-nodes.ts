@@ -4,6 +4,7 @@
  */
 import { connect } from 'node:net';
 import type { Runtime } from 'kontiki';
+import { dial } from 'kontiki/internal';
 import { addressOf, parseAddress } from '../model/address.js';
 import type { NodeRef } from '../model/blocks.js';
 
@@ -14,7 +15,7 @@ const MAX_NODES = 1000;
 /** True only if the node's machine says that nothing listens: silence may be mere overload. */
 export function refusesConnections({ address }: NodeRef): Promise<boolean> {
   const target = parseAddress(addressOf(address, 'datanodeRead'));
-  const socket = connect({ ...target, timeout: PROBE_TIMEOUT_MS });
+  const socket = dial(target, (to) => connect({ ...to, timeout: PROBE_TIMEOUT_MS }));
   return new Promise<boolean>((resolve) => {
     socket.on('connect', () => {
       resolve(false);

@@ -248,7 +248,7 @@ async function ask(
   signal: AbortSignal | undefined,
 ): Promise<NodeReply> {
   try {
-    const options = { clusterId, timeoutMs: INSPECT_TIMEOUT_MS, signal };
+    const options = { clusterId, nodeId: node.id, timeoutMs: INSPECT_TIMEOUT_MS, signal };
     const { id, wallTimeMs, ...rest } = await inspectNode(connections, node.address, options);
     if (id !== node.id) return { node, failure: `another node, ${id}, answers at its address` };
     return { node, offsetMs: wallTimeMs - runtime.clock.nowMs(), ...rest };

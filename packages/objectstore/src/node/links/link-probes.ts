@@ -5,7 +5,7 @@ import { addressOf } from '../../model/address.js';
 import type { NodeRef } from '../../model/blocks.js';
 import { isUnknownMethod } from '../../rpc/api/upgrade.js';
 import { Connections } from '../../rpc/control/connections.js';
-import { PADDING, PING } from '../../rpc/control/control-protocol.js';
+import { isMisdirected, PADDING, PING } from '../../rpc/control/control-protocol.js';
 import { parser } from '../../rpc/control/parse.js';
 import { NodeChannels, type NodeChannelsOptions } from '../../rpc/node-channels.js';
 import { CONTROL_LIMITS } from '../../rpc/transport.js';
@@ -61,11 +61,13 @@ export class LinkProbes {
 
   /** Resolves to the peer's report, or to whether it has replied without one, as 0.4.0 does. */
   async exchange(peer: NodeRef, clusterId: string, own: LinkReport): Promise<LinkReport | boolean> {
-    const request = { ...PING, clusterId, method: 'probeLink', args: own };
+    const request = { ...PING, clusterId, nodeId: peer.id, method: 'probeLink', args: own };
     try {
       const report = parseReport(await this.#small.send(peer.address, request, TIMEOUT_MS));
       return report.node.id === peer.id && report;
     } catch (error) {
+      // The other probes cannot tell that their connections lead to the wrong node too.
+      if (isMisdirected(error)) await this.forget(peer);
       return isUnknownMethod(error);
     }
   }

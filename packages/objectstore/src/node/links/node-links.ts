@@ -20,7 +20,7 @@ export interface NodeLinksDependencies {
   readonly connections: Pick<Connections, 'relay'>;
   readonly runtime: StoreRuntime;
   readonly logger: Logger;
-  record(): Pick<NodeRecord, 'id' | 'address' | 'moves'>;
+  record(): Pick<NodeRecord, 'id' | 'address' | 'moves' | 'cluster'>;
 }
 
 const LOOKUP_EVERY_MS = 10_000;
@@ -67,10 +67,15 @@ export class NodeLinks {
   }
 
   /** See `ControlServerOptions`. */
-  isOtherNode(address: string): boolean {
+  isOtherNode(address: string, nodeId: string | undefined): boolean {
     const own = this.#deps.record();
     if (address === own.address || own.moves?.[address] === own.address) return false;
-    return groupsOf(this.#deps.roles).some(({ voters }) =>
+    if (nodeId !== undefined) return nodeId !== own.id;
+    // A node without a member of the OM or the SCM may share no group with their members.
+    const { om = [], scm = [] } = own.cluster ?? {};
+    const { roles } = this.#deps;
+    if ((!roles.om && om.includes(address)) || (!roles.scm && scm.includes(address))) return true;
+    return groupsOf(roles).some(({ voters }) =>
       voters.some((voter) => voter.address === address && voter.id !== own.id),
     );
   }

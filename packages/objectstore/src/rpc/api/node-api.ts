@@ -146,6 +146,7 @@ export const INSPECT_TIMEOUT_MS = 2 * INSPECT_WAIT_MS;
 
 interface NodeCall {
   readonly clusterId?: string;
+  readonly nodeId?: string;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
 }
@@ -154,9 +155,9 @@ function callNode(
   connections: Pick<Connections, 'send'>,
   address: string,
   [method, args]: readonly [string, object],
-  { clusterId, timeoutMs, signal }: NodeCall,
+  { clusterId, nodeId, timeoutMs, signal }: NodeCall,
 ): Promise<unknown> {
-  const request = { clusterId, service: 'node', method, requestId: '-', args } as const;
+  const request = { clusterId, nodeId, service: 'node', method, requestId: '-', args } as const;
   return connections.send(address, request, timeoutMs, signal);
 }
 

@@ -9,6 +9,7 @@ import {
   type ControlRequest,
   decodeJson,
   encodeJson,
+  isMisdirected,
   PING,
   unreachable,
 } from './control-protocol.js';
@@ -92,8 +93,9 @@ export class Connection {
     try {
       const [id, reply] = decodeJson(message) as [number, ControlReply];
       if ('error' in reply) {
-        if (reply.error.details?.['isMisrouted'] === true) this.retire();
-        this.#pending.get(id)?.(fromErrorRecord(reply.error));
+        const error = fromErrorRecord(reply.error);
+        if (isMisdirected(error)) this.retire();
+        this.#pending.get(id)?.(error);
       } else this.#pending.get(id)?.(undefined, reply.result);
     } catch {
       this.retire();

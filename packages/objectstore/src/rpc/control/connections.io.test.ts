@@ -93,6 +93,19 @@ test("a node refuses a call for another's address, and the caller reconnects", a
   assert.equal(await connections.send(relay.address, REQUEST, 20_000), 'right');
 });
 
+test('a connection to another cluster, or to a node with another id, is replaced', async (t) => {
+  const right = await serve(t, async () => 'right');
+  const others = [{ clusterId: () => 'other' }, { isOtherNode: (_, id) => id === 'meant' }];
+  for (const other of others) {
+    const relay = await relayTo(t, (await serve(t, async () => 'wrong', other)).port);
+    const connections = connectionsOf(t);
+    const request = { ...REQUEST, clusterId: 'c', nodeId: 'meant' };
+    await assert.rejects(connections.send(relay.address, request, 20_000), /another/);
+    relay.port = right.port;
+    assert.equal(await connections.send(relay.address, request, 20_000), 'right');
+  }
+});
+
 test('a member forwards a call for a caller that cannot reach the leader', async (t) => {
   const leader = await serve(t, async ({ requestId, forward }) => ({ requestId, forward }));
   const [closed] = await findFreePorts(1);

@@ -4,7 +4,7 @@
  * the one that the caller has dialled. Release 0.4.0 neither sends nor checks it.
  */
 import * as v from 'valibot';
-import { type ErrorRecord, StoreError } from '../../model/errors.js';
+import { type ErrorRecord, isStoreError, StoreError } from '../../model/errors.js';
 import { count, parser } from './parse.js';
 
 export const CONTROL_PATH = '/kontiki.objectstore.v1.Control/calls';
@@ -19,6 +19,8 @@ export interface ControlCaller {
 export interface ControlRequest {
   /** The cluster that the caller means; absent while it does not know it yet. */
   readonly clusterId?: string | undefined;
+  /** The node that the caller means, if it knows the id. Any other node refuses the call. */
+  readonly nodeId?: string | undefined;
   readonly service: ServiceName;
   readonly method: string;
   readonly requestId: string;
@@ -57,6 +59,7 @@ export const parseRequest = parser<[number, ControlRequest, string | undefined]>
     count,
     v.object({
       clusterId: v.optional(v.string()),
+      nodeId: v.optional(v.string()),
       service: v.picklist(['node', 'om', 'scm']),
       method: v.string(),
       requestId: v.pipe(v.string(), v.regex(/^[ -~]{1,64}$/)),
@@ -85,6 +88,10 @@ export function unreachable(
   const details = { isUnreachable: true, why, ...more };
   return new StoreError('Unavailable', `cannot reach ${address}: ${why}`, { cause, details });
 }
+
+/** Whether a call has reached a node that it was not meant for, of this cluster or of another. */
+export const isMisdirected = (error: unknown): boolean =>
+  isStoreError(error) && (error.details['isMisrouted'] === true || error.reason === 'WrongCluster');
 
 /** Sends the caller elsewhere: to `leader` if it is known, otherwise to one of `members`. */
 export function redirect(

@@ -46,8 +46,11 @@ export interface ControlServerOptions {
   clusterId(): string | undefined;
   /** Where to send the callers of a service that does not run here. */
   membersOf(service: ServiceName): readonly string[];
-  /** Whether an address is known to be another node's. Any other may be an alias of this one. */
-  isOtherNode?(address: string): boolean;
+  /**
+   * Whether a call is known to be meant for another node, by the address that was dialled or by the
+   * id that it names. An unknown address may be an alias of this node.
+   */
+  isOtherNode?(address: string, nodeId: string | undefined): boolean;
   /** Calls a leader for a caller that cannot reach it, as `Connections.send` does. */
   forward?(address: string, request: ControlRequest, timeoutMs: number): Promise<unknown>;
 }
@@ -199,10 +202,11 @@ export class ControlServer {
     dialled: string | undefined,
     execute: () => Promise<unknown>,
   ): Promise<Uint8Array> {
-    const { service, method } = request;
+    const { service, method, nodeId } = request;
     try {
+      const isForOther = dialled !== undefined && this.#options.isOtherNode?.(dialled, nodeId);
       // `describe` is how a caller asks who is at an address.
-      if (dialled !== undefined && method !== 'describe' && this.#options.isOtherNode?.(dialled)) {
+      if (isForOther && method !== 'describe') {
         throw unreachable(dialled, 'its address leads to another node', { isMisrouted: true });
       }
       const isPing = service === PING.service && method === PING.method;
