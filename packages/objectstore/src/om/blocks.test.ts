@@ -39,6 +39,18 @@ test('blocks alternate between pipelines, and avoid what a writer excludes', asy
   await om.call('openKey', { blockCount: 0 });
 });
 
+test('the SCM is asked again if each known coded container has a node to avoid', async () => {
+  await using om = await stillOm();
+  const pipeline = { ...fakePipeline(1), layout: { k: 2, m: 1, firstId: 2 } };
+  const exclude = { nodeIds: pipeline.members.map(({ id }) => id).slice(0, 1) };
+  const containerOf = async (args: object) =>
+    (await om.call('openKey', { blockCount: 1, ...args })).blocks[0]?.containerId;
+  om.scm.containers = [{ containerId: 1, pipeline }];
+  assert.equal(await containerOf({}), 1);
+  om.scm.containers = [{ containerId: 9, pipeline: fakePipeline(1) }];
+  assert.deepEqual([await containerOf({ exclude }), await containerOf({})], [9, 1]);
+});
+
 test('a commit may name only blocks that it holds, and can be repeated', async () => {
   await using om = await stillOm();
   const bucket = await newBucket(om);

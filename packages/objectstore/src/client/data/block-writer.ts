@@ -6,6 +6,8 @@ import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import { MIN_CODED_WRITE_BYTES } from '../../model/pieces.js';
 import type { WriteWish } from '../../rpc/api/coding-api.js';
 import type { BlockClient } from '../../rpc/datanode/block-client.js';
+import { isSlowShard, type SlowShardPolicy } from '../../rpc/datanode/shard-watch.js';
+import { SlowNodes } from '../../rpc/datanode/slow-nodes.js';
 import { Suspects } from '../../rpc/datanode/suspects.js';
 import type { TransferSettings } from '../settings.js';
 import type { GrowingBlock } from './growing-block.js';
@@ -17,24 +19,38 @@ export interface BlockWriterDependencies {
   readonly logger: Logger;
 }
 
-const AVOID_PIPELINE_MS = 5000;
+/** A pipeline that only this writer cannot reach stays open, and each try costs a timeout. */
+const AVOID_PIPELINE_MS = { first: 5000, longest: 120_000 };
 const AVOID_CONTAINER_MS = 10_000;
+/**
+ * So many attempts of a write may give up a coded block because a node is slow. The second block
+ * can come from an older lease. If the third has that node too, the cluster offers no other way.
+ */
+const IMPATIENT_ATTEMPTS = 2;
 
 /** Writes the bytes of one block, and takes another block elsewhere after each failure. */
 export class BlockWriter {
   readonly #deps: BlockWriterDependencies;
   readonly #pipelines: Suspects<string>;
   readonly #containers: Suspects<number>;
+  readonly #slowNodes: SlowNodes;
 
   constructor(deps: BlockWriterDependencies) {
     this.#deps = deps;
-    this.#pipelines = new Suspects(deps.runtime.clock, AVOID_PIPELINE_MS);
+    const { first, longest } = AVOID_PIPELINE_MS;
+    this.#pipelines = new Suspects(deps.runtime.clock, first, longest);
     this.#containers = new Suspects(deps.runtime.clock, AVOID_CONTAINER_MS);
+    this.#slowNodes = new SlowNodes(deps.runtime.clock);
   }
 
-  /** Where writes of this client have failed lately. */
+  /** Where writes of this client have failed lately, or are slow. */
   get exclusions(): Exclusions {
-    return { pipelineIds: this.#pipelines.list(), containerIds: this.#containers.list() };
+    const nodeIds = this.#slowNodes.list();
+    return {
+      pipelineIds: this.#pipelines.list(),
+      containerIds: this.#containers.list(),
+      ...(nodeIds.length > 0 && { nodeIds }),
+    };
   }
 
   /** What to ask the OM for, for a block of this size. */
@@ -60,12 +76,14 @@ export class BlockWriter {
     for (let attempt = 0; ; attempt++) {
       block = await unlessAborted(allocate(block), signal);
       try {
-        return { block, ref: await blocks.writeBlock(block, data, { path, packedBytes, signal }) };
+        const options = { path, packedBytes, signal, slowShards: this.#policyOf(attempt) };
+        return { block, ref: await blocks.writeBlock(block, data, options) };
       } catch (error) {
         signal?.throwIfAborted();
         if (!isStoreError(error) || isStoreError(error, 'Closed', 'InvalidArgument')) throw error;
         this.#avoid(block, error);
-        if (runtime.clock.nowMs() >= deadlineMs) throw gaveUp(error, attempt + 1);
+        const isOverdue = runtime.clock.nowMs() >= deadlineMs;
+        if (isOverdue && !isSlowShard(error)) throw gaveUp(error, attempt + 1);
         logger.log('debug', `writing to container ${block.containerId} failed: ${error.message}`);
       }
       if (attempt > 0) await sleep(runtime, backoffMs(attempt, 500), signal);
@@ -84,7 +102,9 @@ export class BlockWriter {
     let block: Block | undefined;
     try {
       block = await unlessAborted(allocate(), data.signal);
-      const ref = await this.#deps.blocks.streamBlock(block, data, data.signal, expectedBytes);
+      const { blocks } = this.#deps;
+      const policy = this.#policyOf(0);
+      const ref = await blocks.streamBlock(block, data, data.signal, expectedBytes, policy);
       return ref === undefined ? {} : { block, ref };
     } catch (error) {
       this.#deps.logger.log('debug', `a block is written once it is whole: ${messageOf(error)}`);
@@ -94,8 +114,14 @@ export class BlockWriter {
     }
   }
 
-  #avoid({ pipeline, containerId }: AllocatedBlock, { reason }: StoreError): void {
-    if (reason === 'Unavailable') this.#pipelines.add(pipeline.id);
+  #policyOf(attempt: number): SlowShardPolicy {
+    return { slowNodes: this.#slowNodes, mayLeave: attempt < IMPATIENT_ATTEMPTS };
+  }
+
+  #avoid({ pipeline, containerId }: AllocatedBlock, error: StoreError): void {
+    // The SCM would replace an excluded pipeline even by replicas that survive fewer losses.
+    if (isSlowShard(error)) return;
+    if (error.reason === 'Unavailable') this.#pipelines.add(pipeline.id);
     else this.#containers.add(containerId);
   }
 }

@@ -12,6 +12,7 @@ import { codedRoute, type PieceAccess } from '../../rpc/datanode/coded-reads.js'
 import type { BlockRange } from '../../rpc/datanode/local-blocks.js';
 import { Locations } from '../../rpc/datanode/locations.js';
 import { type Progress, ReadLoop, type Route, waitFor } from '../../rpc/datanode/read-loop.js';
+import { SlowNodes, timedRead } from '../../rpc/datanode/slow-nodes.js';
 import { Suspects } from '../../rpc/datanode/suspects.js';
 import type { TransferSettings } from '../settings.js';
 import type { ReadDataOptions } from './data-access.js';
@@ -55,6 +56,7 @@ export class DataReader {
   readonly #deps: DataReaderDependencies;
   readonly #locations: Locations;
   readonly #suspects: Suspects<string>;
+  readonly #slowNodes: SlowNodes;
   readonly #decoded: MessagePool;
   readonly #placed: PlacedReads | undefined;
   #reservedBytes = 0;
@@ -66,6 +68,7 @@ export class DataReader {
     this.#decoded = new MessagePool(deps.runtime.timers);
     this.#locations = new Locations(deps);
     this.#suspects = new Suspects(deps.runtime.clock, AVOID_NODE_MS);
+    this.#slowNodes = new SlowNodes(deps.runtime.clock);
   }
 
   read(blocks: readonly BlockRef[], options: ReadDataOptions = {}): AsyncIterable<Uint8Array> {
@@ -125,8 +128,9 @@ export class DataReader {
     return new ReadLoop(slice.start, (progress) => this.#sliceRoute(slice, progress, signal));
   }
 
-  /** Tries each replica and then each shard set, from the byte at which the last one has failed. */
-  *#sliceRoute({ block, end }: Slice, progress: Progress, signal: AbortSignal | undefined): Route {
+  /** Repeats rounds over all copies, until the slice is read or the time for retries is over. */
+  *#sliceRoute(slice: Slice, progress: Progress, signal: AbortSignal | undefined): Route {
+    const { block, end } = slice;
     const { settings, runtime } = this.#deps;
     if (block.inline !== undefined) {
       yield once(bytesOfInline(block.inline).subarray(progress.position, end));
@@ -135,27 +139,11 @@ export class DataReader {
     let deadlineMs: number | undefined;
     let corruptRounds = 0;
     for (let round = 0; ; round++) {
-      const failures: StoreError[] = [];
       const start = progress.position;
       const known = this.#locations.get(block.containerId);
       const location = known instanceof Promise ? yield* waitFor(known) : known;
-      for (const copy of this.#copiesOf(location, block)) {
-        const node = 'holders' in copy ? undefined : copy;
-        try {
-          if ('holders' in copy)
-            yield* codedRoute(this.#access(signal), copy, block, progress, end);
-          else yield this.#replica(copy, { block, start: progress.position, end }, signal);
-          if (progress.position === end) return;
-          const what = node?.address ?? 'a shard';
-          throw new StoreError('Unavailable', `${what} ended the block early`);
-        } catch (error) {
-          signal?.throwIfAborted();
-          if (!isStoreError(error) || error.reason === 'Closed') throw error;
-          if (progress.position === end) return;
-          if (error.reason === 'Unavailable' && node !== undefined) this.#suspects.add(node.id);
-          failures.push(error);
-        }
-      }
+      const failures = yield* this.#roundRoute(location, slice, progress, signal);
+      if (progress.position === end) return;
       const isCorrupt = failures.length > 0 && failures.every((one) => one.reason === 'Corrupt');
       corruptRounds = isCorrupt ? corruptRounds + 1 : 0;
       if (deadlineMs === undefined || progress.position > start) {
@@ -169,18 +157,65 @@ export class DataReader {
     }
   }
 
+  /**
+   * Tries each replica and then each shard set, from the byte at which the last one has ended, and
+   * returns their failures. A replica that is left because it is slow gets another turn at the end.
+   */
+  *#roundRoute(
+    location: ContainerLocation,
+    { block, end }: Slice,
+    progress: Progress,
+    signal: AbortSignal | undefined,
+  ): Route<StoreError[]> {
+    const failures: StoreError[] = [];
+    const copies = this.#copiesOf(location, block);
+    const firstTurns = copies.length;
+    for (const [turn, copy] of copies.entries()) {
+      const node = 'holders' in copy ? undefined : copy;
+      let isLeft = false;
+      const mayLeave = (): boolean => {
+        const untried = copies.slice(turn + 1, firstTurns);
+        isLeft = untried.some((one) => 'holders' in one || this.#penaltyOf(one) === 0);
+        return isLeft;
+      };
+      try {
+        const range = { block, start: progress.position, end };
+        if ('holders' in copy) yield* codedRoute(this.#access(signal), copy, block, progress, end);
+        else yield this.#replica(copy, range, mayLeave, signal);
+        if (progress.position === end) break;
+        const what = node?.address ?? 'a shard';
+        if (!isLeft) throw new StoreError('Unavailable', `${what} ended the block early`);
+        copies.push(copy);
+      } catch (error) {
+        signal?.throwIfAborted();
+        if (!isStoreError(error) || error.reason === 'Closed') throw error;
+        if (progress.position === end) break;
+        if (error.reason === 'Unavailable' && node !== undefined) this.#suspects.add(node.id);
+        failures.push(error);
+      }
+    }
+    return failures;
+  }
+
   #copiesOf(
     { replicas, coded }: ContainerLocation,
     block: BlockRef,
-  ): readonly (NodeRef | LocatedShardSet)[] {
-    if (coded === undefined) return this.#inOrder(replicas, block);
-    return [...this.#inOrder(replicas.slice(0, coded.wholeCount), block), ...coded.layouts];
+  ): (NodeRef | LocatedShardSet)[] {
+    const whole = coded === undefined ? replicas : replicas.slice(0, coded.wholeCount);
+    return [...this.#inOrder(whole, block), ...(coded?.layouts ?? [])];
   }
 
-  #replica(node: NodeRef, range: BlockRange, signal: AbortSignal | undefined) {
+  #replica(
+    node: NodeRef,
+    range: BlockRange,
+    mayLeave: () => boolean,
+    signal: AbortSignal | undefined,
+  ): AsyncIterable<Uint8Array> {
     const { block, start, end } = range;
     const local = this.#readLocally(node, range, signal);
-    return local ?? this.#deps.blocks.readBlock(node, block, { start, end }, signal);
+    if (local !== undefined) return local;
+    const source = this.#deps.blocks.readBlock(node, block, { start, end }, signal);
+    return timedRead(this.#slowNodes, node.id, source, mayLeave);
   }
 
   #readLocally(node: NodeRef, range: BlockRange, signal: AbortSignal | undefined) {
@@ -192,24 +227,30 @@ export class DataReader {
       connect: (node) => this.#deps.blocks.connect(node),
       readLocally: (node, range) => this.#readLocally(node, range, signal),
       suspects: this.#suspects,
+      slowNodes: this.#slowNodes,
       signal,
       buffers: this.#decoded,
     };
   }
 
   /**
-   * The local replica comes first, and those that failed lately come last. The order of the others
-   * rotates with the block id, which spreads a download over the nodes.
+   * The local replica comes first. The slow ones come late, and those that failed lately come last.
+   * The order of the others rotates with the block id, which spreads a download over the nodes.
    */
   #inOrder(replicas: readonly NodeRef[], { localId }: BlockRef): readonly NodeRef[] {
     const { length } = replicas;
     if (length < 2) return replicas;
     const rankOf = (node: NodeRef): number => {
       const rotated = (replicas.indexOf(node) + localId) % length;
-      if (this.#suspects.has(node.id)) return length + rotated;
+      const penalty = this.#penaltyOf(node);
+      if (penalty > 0) return penalty * length + rotated;
       return node.id === this.#deps.localNodeId ? -1 : rotated;
     };
     return replicas.toSorted((a, b) => rankOf(a) - rankOf(b));
+  }
+
+  #penaltyOf({ id }: NodeRef): number {
+    return this.#suspects.has(id) ? 2 : Number(this.#slowNodes.has(id));
   }
 }
 

@@ -87,7 +87,10 @@ export class BlockAllocator implements BlockSupply {
     const preferred = allowed.filter(({ pipeline }) =>
       pipeline.members.every(({ id }) => !nodeIds.includes(id)),
     );
-    return preferred.length > 0 ? preferred : allowed;
+    if (preferred.length > 0) return preferred;
+    // A coded write needs each of its nodes, so the SCM may offer replicas instead.
+    const isCoded = allowed.some(({ pipeline }) => pipeline.layout !== undefined);
+    return isCoded ? await this.#fetch({ exclude, wish }) : allowed;
   }
 
   #recentContainers(

@@ -2,6 +2,7 @@ import type { TlsOptions } from 'kontiki';
 import type { AllocatedBlock, BlockId, BlockRef, NodeRef } from '../../model/blocks.js';
 import type { ShardSet, WholeBlock } from '../../model/pieces.js';
 import type { ReadSource } from './read-connections.js';
+import type { SlowShardPolicy } from './shard-watch.js';
 
 /** How the bytes of a block reach the datanodes. */
 export type WritePath = 'raft' | 'stream';
@@ -31,6 +32,8 @@ export interface BlockClient {
       readonly path?: WritePath | undefined;
       /** Up to this size it goes into a pack, if the pipeline's level allows. Default: 256 KiB. */
       readonly packedBytes?: number | undefined;
+      /** Default: a coded write waits for every node that makes progress. */
+      readonly slowShards?: SlowShardPolicy | undefined;
       readonly signal?: AbortSignal | undefined;
     },
   ): Promise<BlockRef>;
@@ -46,6 +49,7 @@ export interface BlockClient {
     data: AsyncIterable<Uint8Array>,
     signal: AbortSignal,
     expectedBytes?: number,
+    slowShards?: SlowShardPolicy,
   ): Promise<BlockRef | undefined>;
 
   /**

@@ -1,6 +1,7 @@
 /**
  * Reads a range of a coded block (spec: O-51). A healthy read takes each byte from the one data
- * piece that has it. For a piece that fails, the same range of `k` others is read and decoded.
+ * piece that has it. For a piece that fails or is slow, the same range of `k` others is read and
+ * decoded.
  */
 import { loanOf, type MessagePool } from 'kontiki/internal';
 import { type BlockRef, type NodeRef, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
@@ -18,6 +19,7 @@ import { type BlockRange, pieceRefOf } from './local-blocks.js';
 import type { ReadSource } from './read-connections.js';
 import { type Progress, ReadLoop, type Route } from './read-loop.js';
 import { nameOf, provesDamage, readBlock } from './reads.js';
+import { type SlowNodes, timedRead } from './slow-nodes.js';
 
 export interface Range {
   readonly start: number;
@@ -31,6 +33,8 @@ export interface PieceAccess {
   readLocally?(node: NodeRef, range: BlockRange): AsyncIterable<Uint8Array> | undefined;
   /** The nodes that have failed lately, by id. They are asked last. */
   readonly suspects?: { has(id: string): boolean; add(id: string): void } | undefined;
+  /** The piece of a slow node is decoded instead, if enough other nodes are sound. */
+  readonly slowNodes?: SlowNodes | undefined;
   readonly signal?: AbortSignal | undefined;
   /**
    * Reads a shard's piece from orphans, when no holder has it. Those bytes are not verified, so the
@@ -46,6 +50,8 @@ const SLICE_BYTES = 1024 * 1024;
 /** So many slices are fetched at a time, so that one arrives while another is decoded. */
 const SLICES_AHEAD = 2;
 const NO_BYTES = new Uint8Array(0);
+/** The order in which pieces are fetched for decoding. The wanted piece has usually just failed. */
+const COST = { empty: 0, sound: 1, slow: 2, failed: 3, wanted: 4 };
 
 /**
  * Fails with `Corrupt` if too few pieces are intact, with `NoSuchBlock` if no shard knows the
@@ -155,11 +161,14 @@ export class CodedBlock {
 
   /** `rest` is the part of the piece that has yet to be read. */
   *#pieceRoute(piece: number, rest: () => Range): Route {
+    const { suspects, slowNodes } = this.#access;
+    const mayLeave = (): boolean => this.#hasSoundOthers(piece, rest().start);
     for (const node of this.#holdersOf(piece)) {
-      if (this.#access.suspects?.has(node.id) === true) continue;
+      if (suspects?.has(node.id) === true) continue;
+      if (slowNodes?.has(node.id) === true && mayLeave()) continue;
       try {
-        yield this.#from(node, piece, rest());
-        return;
+        yield this.#from(node, piece, rest(), mayLeave);
+        if (rest().start >= rest().end) return;
       } catch (error) {
         // If decoding fails too, this piece is asked again, and its failure is reported.
         this.#noted(node, error);
@@ -192,10 +201,8 @@ export class CodedBlock {
   async #decode(wanted: number, range: Range): Promise<Uint8Array> {
     const layout = this.#layout;
     const costOf = (piece: number): number => {
-      if (piece === wanted) return 3;
-      if (this.#lengthOf(piece) <= range.start) return 0;
-      const [best] = this.#holdersOf(piece);
-      return best === undefined || this.#access.suspects?.has(best.id) === true ? 2 : 1;
+      const cost = this.#costOf(piece, range.start);
+      return piece === wanted && cost !== COST.slow ? COST.wanted : cost;
     };
     const untried = indexesOf(layout).sort((a, b) => costOf(a) - costOf(b));
     const known = new Map<number, Uint8Array>();
@@ -222,11 +229,32 @@ export class CodedBlock {
     return decoded as Uint8Array;
   }
 
-  #from(node: NodeRef, piece: number, range: Range): AsyncIterable<Uint8Array> {
-    const { connect, readLocally, signal } = this.#access;
+  #costOf(piece: number, start: number): number {
+    const { suspects, slowNodes } = this.#access;
+    if (this.#lengthOf(piece) <= start) return COST.empty;
+    const [best] = this.#holdersOf(piece);
+    if (best === undefined || suspects?.has(best.id) === true) return COST.failed;
+    return slowNodes?.has(best.id) === true ? COST.slow : COST.sound;
+  }
+
+  /** Whether a piece can be decoded from `start` on without a node that is slow or has failed. */
+  #hasSoundOthers(piece: number, start: number): boolean {
+    const isSound = (one: number): boolean => one !== piece && this.#costOf(one, start) < COST.slow;
+    return indexesOf(this.#layout).filter(isSound).length >= this.#layout.k;
+  }
+
+  #from(
+    node: NodeRef,
+    piece: number,
+    range: Range,
+    mayLeave = (): boolean => false,
+  ): AsyncIterable<Uint8Array> {
+    const { connect, readLocally, slowNodes, signal } = this.#access;
     const block = pieceRefOf(this.#layout, this.#block, piece);
     const local = readLocally?.(node, { block, start: range.start, end: range.end });
-    return local ?? readBlock(() => connect(node), block, range, signal);
+    if (local !== undefined) return local;
+    const source = readBlock(() => connect(node), block, range, signal);
+    return slowNodes === undefined ? source : timedRead(slowNodes, node.id, source, mayLeave);
   }
 
   #shardIdOf(piece: number): number {

@@ -17,6 +17,7 @@ import {
 import { Command, createRequest } from '../../proto/datanode-types.js';
 import type { ArrivingBlock } from './arriving-block.js';
 import type { ReadSource } from './read-connections.js';
+import type { ShardWatch } from './shard-watch.js';
 
 export interface CodedWrite {
   readonly block: BlockId;
@@ -26,6 +27,7 @@ export interface CodedWrite {
   readonly data: ArrivingBlock;
   readonly signal: AbortSignal | undefined;
   readonly buffers: Pick<MessagePool, 'lend'>;
+  readonly watch?: ShardWatch | undefined;
   connect(node: NodeRef): Pick<ReadSource, 'call'>;
 }
 
@@ -51,6 +53,7 @@ export async function writeCoded(write: CodedWrite): Promise<BlockRef> {
   // The next segments are prepared while the last ones are written.
   const send = async (to: readonly PieceSender[], segments: readonly Segment[]): Promise<void> => {
     await sending;
+    write.watch?.check();
     sending = sendAll(to, segments);
     // Its failure is thrown by the next wait for it, unless the source fails first.
     sending.catch(() => undefined);
@@ -145,7 +148,7 @@ class PieceSender {
   /** Skips a segment that was already sent ahead of the parity. */
   async send({ bytes, chunk }: Segment): Promise<void> {
     if (this.#isCommitted || (chunk !== undefined && chunk.offset < lengthOf(this.#chunks))) return;
-    const { block, layout, data, members, connect, signal } = this.#write;
+    const { block, layout, data, members, connect, watch, signal } = this.#write;
     const index = shardIndexOf(layout, block.localId, this.#piece);
     const request = createRequest(Command.WriteChunk, layout.firstId + index, block.localId);
     if (chunk !== undefined) {
@@ -160,6 +163,8 @@ class PieceSender {
       request.whole = keepsChunks(layout, this.#piece) ? whole : { ...whole, chunks: undefined };
       request.chunks = this.#chunks;
     }
-    await connect(members[index] as NodeRef).call(request, signal);
+    const node = members[index] as NodeRef;
+    const reply = connect(node).call(request, signal);
+    await (watch?.time(node, bytes.length, reply) ?? reply);
   }
 }

@@ -31,6 +31,7 @@ import { groupOf } from './pipeline-group.js';
 import { PipelineWriter } from './pipeline-writer.js';
 import { ReadConnections, type ReadSource } from './read-connections.js';
 import { listPage, readBlock } from './reads.js';
+import { ShardWatch, type SlowShardPolicy } from './shard-watch.js';
 import { SharedTransport } from './shared-transport.js';
 import type { WriteTarget } from './write-target.js';
 
@@ -48,7 +49,7 @@ export interface BlockClientSettings {
 }
 
 export const DEFAULT_BLOCK_CLIENT_SETTINGS: BlockClientSettings = {
-  writeTimeoutMs: 10_000,
+  writeTimeoutMs: 8000,
   stalledPipelineMs: 5000,
   readTimeoutMs: 5000,
   idlePipelineMs: 60_000,
@@ -129,6 +130,7 @@ class DatanodeClient implements BlockClient {
     {
       path,
       packedBytes = SMALL_BLOCK_BYTES,
+      slowShards,
       signal,
     }: NonNullable<Parameters<BlockClient['writeBlock']>[2]> = {},
   ): Promise<BlockRef> {
@@ -139,7 +141,8 @@ class DatanodeClient implements BlockClient {
     }
     const { layout } = block.pipeline;
     if (layout !== undefined) {
-      return await this.#writeCoded(block, layout, new ArrivingBlock(data, length), signal);
+      const arrived = new ArrivingBlock(data, length);
+      return await this.#writeCoded(block, layout, arrived, signal, slowShards);
     }
     const write = { id: block, data, length, signal };
     const { level = 1 } = block.pipeline;
@@ -152,6 +155,7 @@ class DatanodeClient implements BlockClient {
     data: AsyncIterable<Uint8Array>,
     signal: AbortSignal,
     expectedBytes?: number,
+    slowShards?: SlowShardPolicy,
   ): Promise<BlockRef | undefined> {
     signal.throwIfAborted();
     const { layout } = block.pipeline;
@@ -165,7 +169,8 @@ class DatanodeClient implements BlockClient {
     }
     if (expectedBytes === undefined) return undefined;
     try {
-      return await this.#writeCoded(block, layout, new ArrivingBlock(data, expectedBytes), signal);
+      const arriving = new ArrivingBlock(data, expectedBytes);
+      return await this.#writeCoded(block, layout, arriving, signal, slowShards);
     } catch (error) {
       if (error instanceof ShortSource) return undefined;
       throw error;
@@ -235,12 +240,18 @@ class DatanodeClient implements BlockClient {
     layout: ShardSet,
     data: ArrivingBlock,
     signal: AbortSignal | undefined,
+    slowShards: SlowShardPolicy | undefined,
   ): Promise<BlockRef> {
+    const { localPieces, localReads, runtime } = this.#options;
     const { members } = block.pipeline;
+    const remote = members.filter(({ id }) => !localPieces?.(id) && !localReads?.(id));
+    // Shards on the drives of a single node have no other node to compare it with.
+    const isWatched = slowShards !== undefined && members.some(({ id }) => id !== members[0]?.id);
+    const watch = isWatched ? new ShardWatch(slowShards, remote, runtime) : undefined;
     const buffers = this.#segments;
     const connect = (node: NodeRef): Pick<ReadSource, 'call'> =>
-      this.#options.localPieces?.(node.id) ?? this.connect(node);
-    return writeCoded({ block, layout, members, data, signal, buffers, connect });
+      localPieces?.(node.id) ?? this.connect(node);
+    return writeCoded({ block, layout, members, data, signal, buffers, connect, watch });
   }
 
   #writerOf(pipeline: Pipeline): PipelineWriter {

@@ -54,6 +54,19 @@ test('a writer gets open shards, and new ones are opened if there are none for i
   ]);
 });
 
+test('replicas stand in for a slow node only if they survive as many losses (O-173)', () => {
+  const avoidingFirst = (given: Scene): string =>
+    choosing('large', { nodeIds: [...given.view.nodes.keys()].slice(0, 1) })(given);
+  assertDecisions(avoidingFirst, [
+    ['[] open +0', openShards(), withReplicas(3)],
+    ['[] open +0', openShards(), withReplicas(2)],
+    ['[1] open +0', openShards(), withReplicas(1)],
+  ]);
+  assertDecisions(choosing('large', { nodeIds: ['another'] }), [
+    ['[1] open +0', openShards(), withReplicas(3)],
+  ]);
+});
+
 test('with a single replica small blocks are coded too, and a writer waits for shards', () => {
   const disk = { id: 'd', path: '/d', capacityBytes: 1e9, usedBytes: 0, freeBytes: 0 };
   assertDecisions(choosing('small'), [

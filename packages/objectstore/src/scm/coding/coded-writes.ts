@@ -81,7 +81,7 @@ export class CodedWrites {
     const isOnlyProtection = cluster.replicas === 1;
     if (size === undefined || (size === 'small' && !isOnlyProtection)) return [];
     if (codeOf(policy ?? cluster.policy) === undefined) return [];
-    const { containerIds = [], pipelineIds = [] } = exclude;
+    const { containerIds = [], pipelineIds = [], nodeIds = [] } = exclude;
     const code = writeCodeOf(cluster, policy);
     const ready = this.#openWith(policy).flatMap((one) =>
       sameCode(code, one.row.layout) ? (this.#offerOf(one) ?? []) : [],
@@ -90,7 +90,12 @@ export class CodedWrites {
     const isSound = ({ pipeline }: WritableContainer): boolean =>
       !pipelineIds.includes(pipeline.id);
     const offered = isOnlyProtection ? preferring(allowed, isSound) : allowed.filter(isSound);
-    if (offered.length > 0) return [...offered];
+    const isFast = ({ pipeline }: WritableContainer): boolean =>
+      pipeline.members.every(({ id }) => !nodeIds.includes(id));
+    // Replicas stand in for a slow node only if they survive as many losses (spec: O-173).
+    const mayReplicate = code !== undefined && cluster.replicas > code.m;
+    if (offered.length > 0)
+      return mayReplicate ? offered.filter(isFast) : [...preferring(offered, isFast)];
     // The writer has failed on each of them, so it gets new ones.
     if (allowed.length === 0)
       for (const { containerId } of ready) cluster.closeContainer(containerId);

@@ -126,9 +126,7 @@ export const CHECKED_LINK_FAULTS: readonly Fault[] = Object.entries(HARMS).map((
   weight: 1,
   async run(given) {
     const { run, random } = given;
-    // With a code, a block may need a piece on the faulty node.
-    const isReplicated = run.scenario.redundancy === undefined;
-    if (run.scenario.founders < 3 || !isReplicated || !(await given.alone())) return;
+    if (run.scenario.founders < 3 || !(await given.alone())) return;
     const leaderId = (await readStatus(run))?.om?.leaderId;
     const leader = run.nodes.find(({ node }) => node?.id === leaderId);
     const context = { ...given, machine: (random.chance(70) && leader) || given.machine };
