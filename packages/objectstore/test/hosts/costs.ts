@@ -51,19 +51,30 @@ export async function* roundTrips(store: BedStore): AsyncGenerator<[string, numb
   await recover(store);
 }
 
-/** The median times of an upload of 2 MiB while one node has 10 Mbit/s, and while it is dead. */
-export async function pace(store: BedStore): Promise<{ slowMs: number; deadMs: number }> {
+type Times = Record<'PUT' | 'GET', number>;
+
+/** The median times of requests of 2 MiB while one node has 10 Mbit/s, and while it is dead. */
+export async function pace(store: BedStore): Promise<{ slow: Times; dead: Times }> {
   const [victim, peer] = await store.leaderFirst();
-  const request = upload(peer, 2048 * KIB);
-  const settledMs = async (name: 'slow-link' | 'kill'): Promise<number> => {
-    await FAULTS[name].inject({ store, victim, peer });
-    for (const endMs = performance.now() + 10_000; performance.now() < endMs; ) {
-      await Promise.all([request(), sleep(500)]);
-    }
+  const body = randomBytes(2048 * KIB);
+  // These are written before the fault, so that the faulty node has its share of them.
+  const keys = Array.from({ length: 6 }, (_, n) => `pace/${n}`);
+  for (const key of keys) await peer.gateway.put(key, body);
+  let reads = 0;
+  const get = () => peer.gateway.get(keys[reads++ % keys.length] as string);
+  const put = upload(peer, body.length);
+  const middleMs = async (request: () => Promise<unknown>): Promise<number> => {
     const medians = [await medianMs(request), await medianMs(request), await medianMs(request)];
     return medians.sort((a, b) => a - b)[1] ?? Number.NaN;
   };
-  const result = { slowMs: await settledMs('slow-link'), deadMs: await settledMs('kill') };
+  const settled = async (name: 'slow-link' | 'kill'): Promise<Times> => {
+    await FAULTS[name].inject({ store, victim, peer });
+    for (const endMs = performance.now() + 10_000; performance.now() < endMs; ) {
+      await Promise.all([put(), get(), sleep(500)]);
+    }
+    return { PUT: await middleMs(put), GET: await middleMs(get) };
+  };
+  const result = { slow: await settled('slow-link'), dead: await settled('kill') };
   await recover(store);
   return result;
 }

@@ -1,5 +1,6 @@
 /** The ways in which one node fails. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { PORT_OFFSETS } from '#src/model/address.js';
 import { type BedNode, type BedStore, PORTS } from './store.js';
 
 export interface FaultContext {
@@ -12,6 +13,8 @@ export interface FaultContext {
 export interface Fault {
   /** The victim's gateway keeps serving too. */
   readonly isMild?: true;
+  /** The benchmark leaves it out by default, because it only varies another fault. */
+  readonly isVariant?: true;
   /** The victim must stop being ready. */
   readonly isCutOff?: true;
   /** What `status` must say of the victim: the code of a finding, or the fault of a link. */
@@ -30,17 +33,44 @@ export async function moveToNewAddress({ bed }: BedStore, node: BedNode): Promis
   node.start();
 }
 
+/** Drops the connections to these ports of the victim. */
+const closing =
+  (closedPorts: readonly [number, number]): Fault['inject'] =>
+  async ({ store: { bed }, victim }) => {
+    for (const host of bed.hosts) await bed.setDirection(host, victim.host, { closedPorts });
+  };
+
+function closedPort(offset: number): Fault {
+  const port = PORTS[0] + offset;
+  return { isVariant: true, finding: 'PortsUnreachable', inject: closing([port, port]) };
+}
+
 export const FAULTS = {
   kill: { inject: ({ victim }) => victim.stop('SIGKILL') },
   silence: { inject: ({ store, victim }) => store.bed.setLinks(victim.host, { loss: 1 }) },
-  firewall: {
+  firewall: { isCutOff: true, finding: 'one-way', inject: closing(PORTS) },
+  'outgoing-firewall': {
+    isVariant: true,
     isCutOff: true,
     finding: 'one-way',
     async inject({ store: { bed }, victim }) {
       for (const host of bed.hosts)
-        await bed.setDirection(host, victim.host, { closedPorts: PORTS });
+        await bed.setDirection(victim.host, host, { closedPorts: PORTS });
     },
   },
+  'flapping-firewall': {
+    isVariant: true,
+    async inject(context) {
+      for (const openMs of [1000, 3000, 6000]) {
+        await closing(PORTS)(context);
+        await sleep(4000);
+        await context.store.bed.heal();
+        await sleep(openMs);
+      }
+    },
+  },
+  'closed-stream-port': closedPort(PORT_OFFSETS.dataStream),
+  'closed-read-port': closedPort(PORT_OFFSETS.datanodeRead),
   'cut-link': {
     isMild: true,
     finding: 'PortsUnreachable',
@@ -77,6 +107,7 @@ export const FAULTS = {
 
 export type FaultName = keyof typeof FAULTS;
 export const FAULT_NAMES = Object.keys(FAULTS) as FaultName[];
+export const MAIN_FAULT_NAMES = FAULT_NAMES.filter((name) => !(FAULTS[name] as Fault).isVariant);
 
 /** Ends every fault, and resolves when `status` finds nothing. */
 export async function recover(store: BedStore): Promise<void> {

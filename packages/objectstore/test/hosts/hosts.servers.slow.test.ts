@@ -31,9 +31,22 @@ for (const fault of FAULT_NAMES) {
   });
 }
 
-test("pods serve after they have got each other's addresses", options, async (t) => {
-  assert.match(await run(t.signal, 'exchange'), /; 0 of \d\d+ requests failed/);
-});
+test(
+  'the sound nodes serve coded objects beside a slow node or a closed port',
+  options,
+  async (t) => {
+    const faults = ['--faults', 'slow-link', 'closed-read-port'];
+    const output = await run(t.signal, 'outages', '--flags=--redundancy=rs-2-1', ...faults);
+    assert.equal(output.match(/; 0 of \d\d+ requests failed/g)?.length, 2);
+  },
+);
+
+for (const nodes of [3, 6]) {
+  test(`${nodes} pods serve after they have got each other's addresses`, options, async (t) => {
+    const output = await run(t.signal, 'exchange', `--nodes=${nodes}`);
+    assert.match(output, /; 0 of \d\d+ requests failed/);
+  });
+}
 
 const upgrade = { ...options, skip: options.skip || unlessKnown(LATEST_RELEASE) };
 

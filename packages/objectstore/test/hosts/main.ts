@@ -13,7 +13,7 @@ import {
 import { HostBed } from './bed.js';
 import { chaos } from './chaos.js';
 import { pace, roundTrips } from './costs.js';
-import { FAULT_NAMES, type FaultName } from './faults.js';
+import { FAULT_NAMES, type FaultName, MAIN_FAULT_NAMES } from './faults.js';
 import type { LoadResult } from './load.js';
 import { inNamespaces } from './namespaces.js';
 import { outage } from './outages.js';
@@ -41,7 +41,7 @@ function report(name: string, { requests, longestMs, failures }: LoadResult): re
 
 /** Each resolves to what went wrong. */
 const PARTS = {
-  async outages(store, { faults = FAULT_NAMES, seconds }) {
+  async outages(store, { faults = MAIN_FAULT_NAMES, seconds }) {
     const failures: string[] = [];
     for (const name of faults)
       failures.push(...report(name, await outage(store, name, seconds * 1000)));
@@ -55,9 +55,13 @@ const PARTS = {
     return [];
   },
   async pace(store) {
-    const { slowMs, deadMs } = await pace(store);
-    const times = `${slowMs | 0} ms with a slow node, ${deadMs | 0} ms with a dead one`;
-    print(`${'PUT of 2 MiB'.padEnd(24)}${times}: ${(deadMs / slowMs).toFixed(2)} of that rate`);
+    const { slow, dead } = await pace(store);
+    for (const method of ['PUT', 'GET'] as const) {
+      const [slowMs, deadMs] = [slow[method], dead[method]];
+      const times = `${slowMs | 0} ms with a slow node, ${deadMs | 0} ms with a dead one`;
+      const ratio = (deadMs / slowMs).toFixed(2);
+      print(`${`${method} of 2 MiB`.padEnd(24)}${times}: ${ratio} of that rate`);
+    }
     return [];
   },
   update: async (store) => report('rolling update', await rollingUpdate(store)),
@@ -83,7 +87,7 @@ const command = testCommand('bench -- network', 'Runs an object store on a netwo
   .addOption(
     new Option('--faults <name...>', 'of outages and chaos: only these').choices(FAULT_NAMES),
   )
-  .addOption(wholeNumber('--seconds <number>', 'of each outage', { otherwise: 60 }))
+  .addOption(wholeNumber('--seconds <number>', 'of each outage', { otherwise: 15 }))
   .addOption(wholeNumber('--nodes <number>', 'up to 7', { min: 3, otherwise: 3 }))
   .addOption(minutes(3))
   .addOption(seedOption())

@@ -11,8 +11,10 @@ export async function outage(
 ): Promise<LoadResult> {
   const { onLog } = store.options;
   const fault: Fault = FAULTS[name];
-  const [victim, peer, ...others] = await store.leaderFirst();
-  const nodes = [...(fault.isMild ? [victim] : []), peer, ...others];
+  const [victim, ...others] = await store.leaderFirst();
+  // In a cluster of more than three, the last node has no member of the OM or the SCM.
+  const peer = others.at(-1) as BedNode;
+  const nodes = [...(fault.isMild ? [victim] : []), ...others];
   const result = await underLoad({ nodes, onLog }, async () => {
     await sleep(2000);
     onLog(`${name}: node ${victim.host.n}`);
