@@ -104,7 +104,11 @@ export class DiskBalancer {
     if (disks.working.length < 2 || !this.#isAllowed()) return undefined;
     const rankOf = (disk: Disk): number => (disk.isEmptying ? 2 : shareOf(usageOf(disk)));
     const ranked = disks.working.sort((a, b) => rankOf(a) - rankOf(b));
-    const usable = ranked.filter((one) => one.isWritable && one.isPrompt && !one.isEmptying);
+    // Another shard of a set would take the place of the one that is about to return there.
+    const { homes } = containers.orphans;
+    const usable = ranked.filter(
+      (one) => one.isWritable && one.isPrompt && !one.isEmptying && !homes.has(one),
+    );
     const named = usable.filter(({ isNamed }) => isNamed);
     const perDisk = Math.ceil(MAX_CANDIDATES / ranked.length);
     for (const source of ranked.toReversed()) {

@@ -50,6 +50,7 @@ export interface Replacement {
 interface Folder {
   /** The number of its last pack. */
   readonly lastPack: number;
+  readonly foundAtMs: number;
   replacement?: Replacement | undefined;
   /** The folder must not replace its copy, because that was tried or it is being removed. */
   isSpent?: true;
@@ -66,6 +67,11 @@ export interface Owners {
 
 /** A disk with more is searched for new folders only at a start, at its return and by a repair. */
 const FEW_CONTAINERS = loopSize(256, 8);
+/**
+ * A drive gets its shards back only when it has worked for so many checks. One that fails again at
+ * once would cost a second rebuild, and leave the first rebuilt folder to the operator.
+ */
+const STEADY_CHECKS = 5;
 
 const folderOf = (disk: Disk, id: number): string => `${disk.containersDirectory}/${id}`;
 
@@ -87,9 +93,20 @@ export class Orphans {
     return [...this.#folders.keys()].filter((path) => this.#dueReplacement(path)?.disk.isWritable);
   }
 
+  /** The disks that have returned with folders which their shards have yet to use again. */
+  get homes(): Set<Disk> {
+    const disks = new Set<Disk>();
+    for (const [path, { replacement }] of this.#folders) {
+      const disk = replacement?.disk;
+      if (disk !== undefined && !disks.has(disk) && this.#isHome(path)) disks.add(disk);
+    }
+    return disks;
+  }
+
   /** Takes note of a folder that no container uses, and that has these files. */
   addFolder(path: string, names: readonly string[], replacement?: Replacement): void {
-    this.#folders.set(path, { lastPack: packsAmong(names).at(-1) ?? 0, replacement });
+    const foundAtMs = this.#environment.runtime.clock.nowMs();
+    this.#folders.set(path, { lastPack: packsAmong(names).at(-1) ?? 0, foundAtMs, replacement });
   }
 
   /** Takes note of the folder that a move had to leave on a read-only disk. */
@@ -253,7 +270,10 @@ export class Orphans {
   async returnShards(onReturn: (shard: Container) => void): Promise<void> {
     const environment = this.#environment;
     const { fs, logger, runtime, settings, scheduler } = environment;
-    const due = [...this.#folders].filter(([path]) => this.#isHome(path));
+    const steadyMs = runtime.clock.nowMs() - STEADY_CHECKS * settings.diskCheckMs;
+    const due = [...this.#folders].filter(
+      ([path, { foundAtMs }]) => foundAtMs <= steadyMs && this.#isHome(path),
+    );
     if (due.length === 0) return;
     const task = scheduler.task('balance');
     const throttle = task.budget('repair', new Throttle(runtime, settings.syncBytesPerSecond));
