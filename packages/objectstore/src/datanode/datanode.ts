@@ -230,6 +230,10 @@ export class Datanode implements DatanodeRole {
     return this.#heartbeats.isRegistered;
   }
 
+  get hasLostScm(): boolean {
+    return this.#heartbeats.hasLostScm;
+  }
+
   get isCatchingUp(): boolean {
     return this.#heartbeats.isCatchingUp;
   }

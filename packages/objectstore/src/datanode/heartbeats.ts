@@ -34,6 +34,8 @@ const GATHER_MS = 5;
 /** After this long, a heartbeat is abandoned for one with newer reports. */
 const REPLY_TIMEOUT_MS = 5000;
 const MAX_RETRY_PAUSE_MS = 1000;
+/** A busy SCM misses single heartbeats, while the node's gateway still serves. */
+const LOST_AFTER_MS = 3 * REPLY_TIMEOUT_MS;
 /** A deposed leader steps down before it has answered this many heartbeats in a row. */
 const MAX_STALE_REPLIES = 5;
 
@@ -49,6 +51,13 @@ export class Heartbeats {
     return this.#staleReplies > MAX_STALE_REPLIES;
   }
 
+  /** The SCM has replied to no heartbeat for a long time, or to none yet. */
+  get hasLostScm(): boolean {
+    const silentMs = this.#deps.environment.runtime.clock.nowMs() - this.#repliedAtMs;
+    return !this.isRegistered && silentMs > LOST_AFTER_MS;
+  }
+
+  #repliedAtMs = Number.NEGATIVE_INFINITY;
   #staleReplies = 0;
   readonly #deps: HeartbeatsDependencies;
   readonly #startId: string;
@@ -131,6 +140,7 @@ export class Heartbeats {
 
   #onReply(heartbeat: Heartbeat, reply: HeartbeatReply): void {
     this.isRegistered = true;
+    this.#repliedAtMs = this.#deps.environment.runtime.clock.nowMs();
     this.#failures = 0;
     const isStale = reply.term < this.#term;
     this.#reporter.onReply(heartbeat, reply, isStale);

@@ -31,7 +31,7 @@ export interface Finding {
   readonly code?: string;
   /** Present whenever `code` is. */
   readonly fields?: FindingFields;
-  /** It follows from a disk that an earlier finding names, and ends when that is dealt with. */
+  /** Whether it follows from a disk, or a node that is cut off, that another finding names. */
   readonly isEffect?: true;
 }
 

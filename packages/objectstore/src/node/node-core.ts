@@ -286,7 +286,7 @@ export class NodeCore {
   async checkReady(timeoutMs: number): Promise<void> {
     checkDrivesAnswer(this.#deps.directory.mirror);
     this.#links.checkReady();
-    if (this.roles.datanode?.isRegistered === false) {
+    if (this.roles.datanode?.hasLostScm === true) {
       throw new StoreError('Unavailable', 'the SCM does not answer the heartbeats of this node');
     }
     if (this.roles.datanode?.isCatchingUp === true) {

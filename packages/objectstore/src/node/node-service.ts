@@ -24,7 +24,7 @@ import type { ControlRequest } from '../rpc/control/control-protocol.js';
 import { parser } from '../rpc/control/parse.js';
 import type { DatanodeRole } from '../rpc/role.js';
 import type { AuditLog } from './audit/audit-log.js';
-import { formerFolders, type Inspected, inspect } from './health/inspection.js';
+import { formerFolders, type Inspected, inspect, portFindings } from './health/inspection.js';
 import { taskFindings } from './health/task-health.js';
 import { mirrorFindings, reportOf } from './metadata/findings.js';
 import type { Platform } from './platform.js';
@@ -105,7 +105,7 @@ export class NodeService {
       case 'probeLink':
         return this.#deps.onProbe(args);
       case 'inspect':
-        return await this.#inspect();
+        return await this.#inspectWithPorts();
       case 'writeOffDisk':
         return await this.#writeOffDisk(resolve(parsePath(args).path));
       case 'searchDisks':
@@ -131,6 +131,13 @@ export class NodeService {
       default:
         throw unknownMethod('node', method);
     }
+  }
+
+  /** The ports are checked apart from the drives, so that a busy drive hides no closed port. */
+  async #inspectWithPorts(): Promise<NodeInspection> {
+    const { address } = this.#deps.describe();
+    const [own, ofPorts] = await Promise.all([this.#inspect(), portFindings(address, this.#deps)]);
+    return { ...own, findings: [...own.findings, ...ofPorts] };
   }
 
   async #inspect(): Promise<NodeInspection> {

@@ -125,6 +125,8 @@ export interface DatanodeRole extends Role {
   readonly deadBytes: number;
   /** True while the SCM answers its heartbeats. */
   readonly isRegistered: boolean;
+  /** The SCM has replied to no heartbeat for 15 seconds, or to none yet. */
+  readonly hasLostScm: boolean;
   /** For clients in this process, which need not go through the read port. */
   readonly reads: ReadSource &
     LocalBlocks & {

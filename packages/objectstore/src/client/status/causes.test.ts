@@ -49,6 +49,23 @@ test('what a node that is away may explain is not put down to a disk', () => {
   assert.deepEqual(shown([lacking, hung], storageWith('stale')), [['hangs'], ['lacking']]);
 });
 
+test('what follows from a node that is cut off stands under it, and says not to start it', () => {
+  const cutOff = finding('NodeCutOff', { node }, 'cut off', 'repair');
+  const silent = (at: string) =>
+    finding('NodeSilent', { node: at, isRemovable: false }, `${at} is silent`, 'Start it');
+  const findings = [cutOff, silent(node), silent('b:1'), lacking, lost, hung];
+  assert.deepEqual(shown(findings, storageWith('stale')), [
+    ['hangs'],
+    ['lost'],
+    ['cut off', 'a:1 is silent', 'lacking'],
+    ['b:1 is silent'],
+  ]);
+  assert.deepEqual(
+    causesFirst([cutOff, silent(node)], storageWith('stale')).map(({ next }) => next),
+    ['repair', 'Repair the network of a:1 first'],
+  );
+});
+
 test('a replaced disk shows its progress while its node copies, and is an error otherwise', () => {
   const replaced = [absent('/b', 'replaced')];
   const [{ severity, what } = assert.fail()] = causesFirst(

@@ -1,4 +1,4 @@
-/** Puts a disk that is in trouble before what follows from it. Pure. */
+/** Puts a disk that is in trouble, or a node that is cut off, before what follows from it. Pure. */
 import { type Finding, finding, hasCode } from '../../model/findings.js';
 import { counted, sizeText } from '../../model/text.js';
 import type { StorageStatus } from '../../rpc/api/scm-api.js';
@@ -17,6 +17,23 @@ function followsFrom(one: Finding, cause: Finding, isNodeAway: boolean): boolean
   return isOfData && !isNodeAway;
 }
 
+const isCutOff = (one: Finding): boolean => hasCode(one, 'NodeCutOff');
+const networkFirst = ({ fields }: Finding): string => `Repair the network of ${fields?.node} first`;
+
+/** The faulty links are no effects, since their advice says what to look for. */
+function followsFromCutOff(one: Finding, cause: Finding, storage?: StorageStatus): boolean {
+  const node = cause.fields?.node;
+  if (hasCode(one, 'NodeUnreachable', 'NodeSilent', 'NodeNotReported', 'MemberUnhealthy')) {
+    return one.fields.node === node;
+  }
+  if (hasCode(one, 'PortsUnreachable'))
+    return [one.fields.node, one.fields.peer].some((end) => end === node);
+  const isAlone = storage?.nodes.every(
+    ({ address, health }) => address === node || health === 'healthy',
+  );
+  return hasCode(one, 'ShardsLacking', 'ReplicasLacking') && isAlone === true;
+}
+
 /** The containers of a replaced disk are no error while its node is rebuilding them. */
 function asRebuild(one: Finding, storage: StorageStatus | undefined): Finding {
   if (!hasCode(one, 'ContainersAbsent') || one.fields.diskState !== 'replaced') return one;
@@ -32,8 +49,9 @@ function asRebuild(one: Finding, storage: StorageStatus | undefined): Finding {
 }
 
 /**
- * Marks the effects of disks, and sorts errors first. An effect loses its own advice, which would
- * treat a symptom, as a narrower code would. That of absent containers stays: it is about the disk.
+ * Marks the effects of disks and of nodes that are cut off, and sorts errors first. An effect loses
+ * its own advice, which would treat a symptom, as a narrower code would. The advice for absent
+ * containers stays: it is about the disk.
  */
 export function causesFirst(
   findings: readonly Finding[],
@@ -43,7 +61,10 @@ export function causesFirst(
   const isNodeAway = storage?.nodes.some(
     ({ health, service }) => health !== 'healthy' || service === 'decommissioning',
   );
+  const cutOff = findings.filter(isCutOff);
   const marked = findings.map((one): Finding => {
+    const away = cutOff.find((other) => followsFromCutOff(one, other, storage));
+    if (away !== undefined) return { ...one, next: networkFirst(away), isEffect: true };
     const cause = causes.find((other) => followsFrom(one, other, isNodeAway === true));
     if (cause === undefined) return asRebuild(one, storage);
     const first = `Deal with the disk ${cause.fields?.path} of ${cause.fields?.node} first`;
@@ -55,17 +76,20 @@ export function causesFirst(
 }
 
 /**
- * For people: the findings that are no effects. An effect stands under the disk that it names, and
- * otherwise under the last one.
+ * For people: the findings that are no effects. An effect of a node that is cut off stands under
+ * that node. Any other stands under the disk that it names, and otherwise under the last disk.
  */
 export function foldEffects(
   findings: readonly Finding[],
 ): (Finding & { readonly effects: readonly string[] })[] {
   const causes = findings.filter(isCause);
-  const causeOf = ({ fields: own }: Finding): Finding | undefined =>
+  const cutOff = findings.filter(isCutOff);
+  const causeOf = ({ fields: own, next }: Finding): Finding | undefined =>
+    cutOff.find((one) => networkFirst(one) === next) ??
     causes.find(
       ({ fields }) => own?.node === fields?.node && `${own?.path}/`.startsWith(`${fields?.path}/`),
-    ) ?? causes.at(-1);
+    ) ??
+    causes.at(-1);
   const effectsOf = (cause: Finding): string[] =>
     findings.filter((one) => one.isEffect && causeOf(one) === cause).map(({ what }) => what);
   return findings

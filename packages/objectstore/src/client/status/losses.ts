@@ -38,7 +38,7 @@ export function lossesOf(placement: Placement): LossOutcome[] | undefined {
     : 'some containers already have no replica that is known to be complete';
   const one = isCoded
     ? 'some containers would have too few shards, or no replica'
-    : 'some containers have only one intact replica';
+    : 'some containers have only one replica that is known to be complete';
   const already = fewestReplicas === 0 ? [none] : [];
   const single = fewestReplicas === 1 ? [one] : [];
   const names = new Set([

@@ -35,6 +35,24 @@ test('a datanode that does not reply is named unless the SCM says that it is awa
   assert.deepEqual(codesBeside(other), ['NodeUnreachable']);
 });
 
+test('a node that does not reply is cut off if two peers have faulty links to it', () => {
+  const codesWith = (peers: readonly string[]) => {
+    const others = peers.map((address) => {
+      const fields = { node: address, peer: node.address, fault: 'one-way' } as const;
+      return { node: { id: address, address }, findings: [finding('LinkFaulty', fields, '', '')] };
+    });
+    const replies = [{ node, failure: 'timeout' }, ...others];
+    return memberFindings({ replies }).map(({ code }) => code);
+  };
+  assert.deepEqual(codesWith(['b:1']), ['NodeUnreachable', 'LinkFaulty']);
+  assert.deepEqual(codesWith(['b:1', 'c:1']).slice(0, 2), ['NodeCutOff', 'NodeUnreachable']);
+});
+
+test('a name that cannot be resolved points to the name server', () => {
+  const [only] = findingsOf({ node, failure: 'connect failed: temporary DNS failure (EAI_AGAIN)' });
+  assert.match(only.next, /^Check the name server/);
+});
+
 test('a member that does not reply is offered for removal only if nothing depends on it', () => {
   const offers = (leaderId: string, nodes: readonly object[], isRemovable: boolean): boolean => {
     const group = { members: [node], leaderId };

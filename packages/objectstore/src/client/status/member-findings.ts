@@ -47,6 +47,7 @@ export function memberFindings(observed: Observations): Finding[] {
   const { clock, replies } = observed;
   const down = new Set(replies.filter(({ failure }) => failure).map(({ node }) => node.address));
   return [
+    ...[...down].flatMap((address) => cutOffFindings(replies, address)),
     ...replies.flatMap((reply) => nodeFindings(observed, reply, down)),
     ...sizeFindings(observed),
     ...(clock?.doubt ? [doubtFinding(clock.doubt)] : []),
@@ -91,10 +92,26 @@ function mayBeRemoved(observed: Observations, { id, address }: NodeRef): boolean
   );
 }
 
-const adviceOn = (failure: string): string =>
-  failure.includes('altnames')
-    ? 'Give it a certificate that names its address'
+function adviceOn(failure: string): string {
+  if (failure.includes('altnames')) return 'Give it a certificate that names its address';
+  return /EAI_AGAIN|ENOTFOUND/.test(failure)
+    ? 'Check the name server: the node may still serve at its last address. Start it if it is down'
     : 'Start it, or check its network and its log';
+}
+
+/**
+ * A node that is cut off cannot say so to a `status` that runs elsewhere. The faulty links that its
+ * peers report show that it runs, because they report none to a node that is down.
+ */
+function cutOffFindings(replies: readonly NodeReply[], node: string): Finding[] {
+  const links = replies
+    .flatMap(({ findings = [] }) => findings)
+    .filter((one) => hasCode(one, 'LinkFaulty') && one.fields.peer === node);
+  if (links.length < 2) return [];
+  const what = `${node} runs, but is cut off from the other nodes`;
+  const next = 'Repair its network. It then returns by itself';
+  return [finding('NodeCutOff', { node }, what, next)];
+}
 
 function nodeFindings(observed: Observations, reply: NodeReply, down: Set<string>): Finding[] {
   const { id, address } = reply.node;

@@ -31,7 +31,6 @@ const PORT_TIMEOUT_MS = 1500;
 export async function inspect(node: Inspected): Promise<Finding[]> {
   const parts = [
     directoryFindings(node),
-    portFindings(node),
     masterKeyFindings(node.address, node.roles.om),
     node.roles.datanode?.findings() ?? [],
   ];
@@ -95,7 +94,10 @@ async function directoryFindings(node: Inspected): Promise<Finding[]> {
 }
 
 /** A port between two followers is first needed when their leader fails. */
-async function portFindings({ address, platform, roles }: Inspected): Promise<Finding[]> {
+export async function portFindings(
+  address: string,
+  { platform, roles }: Pick<Inspected, 'platform' | 'roles'>,
+): Promise<Finding[]> {
   const { reachPort } = platform;
   if (reachPort === undefined) return [];
   const wanted = new Map<string, Set<PortName>>();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { chooseLeader, type Group, isBlind, isIsolated } from './leader-choice.js';
+import { chooseLeader, type Group, hasRejoined, isBlind, isIsolated } from './leader-choice.js';
 import type { Link } from './link.js';
 import { SILENT, SLOW, SOUND, type ViewsOptions, viewsOf } from './views.test-support.js';
 
@@ -21,6 +21,17 @@ test('a leader that takes no connections is cut off, and the others avoid it', (
   assert.equal(isIsolated(at('a', links)), true);
   assert.deepEqual(chooseLeader(at('b', links)), { avoided: ['a'] });
   assert.equal(isIsolated(at('b', links)), false);
+});
+
+test('a node stays cut off until a link works, also while it or its peers are busy', () => {
+  const links = { ba: SILENT, ca: SILENT };
+  const unsteady: Link = { ...SOUND, quality: 'unsteady' };
+  const unheard = { unheard: ['b', 'c'] };
+  assert.equal(hasRejoined(at('a', { ...links, bc: unsteady }), true), false);
+  assert.equal(hasRejoined(at('a', links, unheard), false), false);
+  assert.equal(hasRejoined(at('a', links, unheard), true), true);
+  assert.equal(hasRejoined(at('a', { ba: SILENT }), false), true);
+  assert.equal(hasRejoined(at('a', { ...links, bc: SILENT }), true), true);
 });
 
 test('a filter on the Raft port alone counts for its group, and leaves the node ready', () => {

@@ -98,6 +98,21 @@ export function isIsolated(group: Group): boolean {
   );
 }
 
+/**
+ * Whether a node that was isolated is no longer: one of its links works in both directions, or the
+ * links between its peers have failed too. Peers that are merely busy do not end the isolation.
+ * `hasAllViews` is false if views may be missing only because this process was paused.
+ */
+export function hasRejoined(group: Group, hasAllViews: boolean): boolean {
+  const { selfId, views } = group;
+  const peers = group.voterIds.filter((id) => id !== selfId);
+  const works = (id: string): boolean =>
+    (hasAllViews || views.has(id)) && !pairOf(group, selfId, id).isBroken;
+  const isAlone = (id: string): boolean =>
+    peers.every((other) => other === id || pairOf(group, id, other).isBroken);
+  return peers.some(works) || peers.every(isAlone);
+}
+
 /** The voter that should take over if `leader` leads, and why. */
 function successorOf(group: Group, leader: string, besideId?: string): Omit<Choice, 'avoided'> {
   const isPreferred = (id: string): boolean => group.views.get(id)?.isPreferred === true;

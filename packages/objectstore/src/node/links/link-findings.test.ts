@@ -34,4 +34,5 @@ test('a node that is cut off says in which direction', () => {
   assert.match(textOf(SOUND, SILENT), /b:9854 cannot connect to it.*NodeCutOff/);
   assert.match(textOf(SILENT, SOUND), /it cannot connect to b:9854/);
   assert.match(textOf(LOSSY, LOSSY), /its links to b:9854 lose large packets/);
+  assert.match(textOf({ ...SILENT, quality: 'slow' }, LOSSY), /its links to b:9854 are too slow/);
 });

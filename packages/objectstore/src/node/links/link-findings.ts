@@ -27,7 +27,8 @@ const isSilent = (link: Link | undefined): boolean => (link?.silentMs.control ??
 /** A link that is silent in both directions has none: the peer may simply be down. */
 function faultOf({ outgoing, incoming, heardForMs }: PeerLinks): Fault | undefined {
   if (outgoing.quality === 'lossy') return 'large-packets';
-  if (!isSilent(outgoing)) return outgoing.quality === 'slow' ? 'slow' : undefined;
+  if (outgoing.quality === 'slow') return 'slow';
+  if (!isSilent(outgoing)) return undefined;
   const isReached = incoming !== undefined && !isSilent(incoming);
   return isReached && heardForMs >= ONE_WAY_AFTER_MS ? 'one-way' : undefined;
 }
@@ -39,7 +40,8 @@ const TEXTS: Readonly<Record<Fault, readonly [how: string, next: string]>> = {
   ],
   'large-packets': [
     'loses large packets, while small ones pass',
-    'Check that the MTU of both nodes fits each network between them, and that ICMP is allowed',
+    'Check that the MTU of both nodes fits each network between them, that ICMP is ' +
+      'allowed, and that the link is not overloaded',
   ],
   slow: [
     'is slow: less than about 20 Mbit/s of it are free',
@@ -52,9 +54,9 @@ export function cutOffReasonOf({ isCutOff, links }: Watch): string | undefined {
   if (!isCutOff) return undefined;
   const lost = links.filter(({ outgoing, incoming }) => isSilent(outgoing) || isSilent(incoming));
   const peers = lost.map(({ peer }) => peer.address).join(', ');
-  if (lost.some((one) => [one.outgoing.quality, one.incoming?.quality].includes('lossy'))) {
-    return `its links to ${peers} lose large packets`;
-  }
+  const qualities = lost.flatMap((one) => [one.outgoing.quality, one.incoming?.quality]);
+  if (qualities.includes('slow')) return `its links to ${peers} are too slow`;
+  if (qualities.includes('lossy')) return `its links to ${peers} lose large packets`;
   return lost.some(({ outgoing }) => isSilent(outgoing))
     ? `it cannot connect to ${peers}`
     : `${peers} cannot connect to it`;

@@ -52,6 +52,16 @@ test('a link is slow after four slow probes, and fast again after five fast ones
   assert.equal(probe(1, 1, [1, 2]).quality, 'sound');
 });
 
+test('a slow link that is full does not count as lossy, and a dead one not as slow', () => {
+  const { record, probe } = linkAfterTenSeconds();
+  probe(4, 1, [9, 55]);
+  assert.equal(probe(20, 300).quality, 'slow');
+  assert.equal(record.isSuspected, false);
+  assert.equal(probe(11, 300).quality, 'lossy');
+  assert.equal(probe(1, 1, [9, 55]).quality, 'slow');
+  assert.notEqual(probe(3).quality, 'slow');
+});
+
 test('a busy process does not make its link slow', () => {
   assert.notEqual(linkAfterTenSeconds().probe(30, 1, [9, 55], 40).quality, 'slow');
 });

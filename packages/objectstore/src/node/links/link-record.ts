@@ -23,6 +23,8 @@ const BULKY_ROUND_TRIPS = 3;
 const SLOW_SAMPLES = 3;
 /** A slow link often looks fast while nothing else uses it, or when a reply is read late. */
 const FAST_SAMPLES = 5;
+/** A slow link that is full loses large probes too, but lets one pass within this time. */
+const CONGESTED_MS = 30_000;
 const ROUND_TRIP_SAMPLES = 60;
 
 export class LinkRecord {
@@ -33,12 +35,14 @@ export class LinkRecord {
   #recoveredAtMs = Number.POSITIVE_INFINITY;
   #smallSinceMs = Number.POSITIVE_INFINITY;
   #largeLostAtMs = Number.NEGATIVE_INFINITY;
+  #hasLostLarge = false;
   #slowSamples = 0;
   #fastSamples = 0;
   #isSlow = false;
 
-  /** Whether the next large probe should be bulky. */
+  /** Whether the next large probe should be bulky. After a loss it is not, so that it may pass. */
   get isSuspected(): boolean {
+    if (this.#hasLostLarge) return false;
     return this.#isSlow || this.#slowSamples > 0;
   }
 
@@ -71,10 +75,12 @@ export class LinkRecord {
   /** A large probe that was sent at this time has had no reply. */
   lostLarge(sentAtMs: number): void {
     this.#largeLostAtMs = sentAtMs;
+    this.#hasLostLarge = true;
   }
 
   /** A slow large probe only raises the suspicion, because its few milliseconds may be chance. */
   timed({ smallMs, largeMs, isBulky, lagMs }: Timing): void {
+    this.#hasLostLarge = false;
     if (this.#roundTripsMs.push(smallMs) > ROUND_TRIP_SAMPLES) this.#roundTripsMs.shift();
     const limitMs = isBulky
       ? SLOW_MS.bulky + BULKY_ROUND_TRIPS * this.roundTripMs + 2 * lagMs
@@ -110,8 +116,9 @@ export class LinkRecord {
     const hasSmallPassed =
       this.#smallSinceMs <= this.#largeLostAtMs &&
       smallAtMs >= this.#largeLostAtMs + PROBE_EVERY_MS / 2;
+    const largeSilentMs = nowMs - (this.#heardAtMs.get('large') ?? nowMs);
+    if (this.#isSlow && !isSilent('control') && largeSilentMs < CONGESTED_MS) return 'slow';
     if (isSilent('large') && !isSilent('control') && hasSmallPassed) return 'lossy';
-    if (this.#isSlow) return 'slow';
     if (nowMs - this.#recoveredAtMs < STEADY_MS) return 'unsteady';
     return this.#slowSamples > 0 ? 'doubtful' : 'sound';
   }

@@ -3,7 +3,7 @@ import { parseAddress } from '../../model/address.js';
 import type { NodeRef } from '../../model/blocks.js';
 import type { NodeChannelsOptions } from '../../rpc/node-channels.js';
 import { groupsOf, type OwnGroup, type RaftRoles } from './groups.js';
-import { isIsolated } from './leader-choice.js';
+import { hasRejoined, isIsolated } from './leader-choice.js';
 import {
   BROKEN_MS,
   decodeLinks,
@@ -79,7 +79,7 @@ export class LinkWatch {
 
   get links(): PeerLinks[] {
     const nowMs = this.#deps.runtime.clock.nowMs();
-    if (nowMs < this.#settledAtMs) return [];
+    if (nowMs < this.#settledAtMs && !this.isCutOff) return [];
     return [...this.#peers.values()].map((peer) => {
       const view = viewOf(peer, nowMs);
       return {
@@ -140,22 +140,23 @@ export class LinkWatch {
       const report = this.#report(nowMs);
       for (const peer of this.#peers.values()) void this.#probe(peer, report);
     }
-    if (nowMs < this.#settledAtMs) return;
+    const isSettled = nowMs >= this.#settledAtMs;
     const views = new Map([[node.id, this.#ownView(nowMs)]]);
     for (const [id, peer] of this.#peers) {
       const view = viewOf(peer, nowMs);
       if (view !== undefined) views.set(id, view);
     }
     const voterIds = [node.id, ...this.#peers.keys()];
-    this.isCutOff = isIsolated({ selfId: node.id, voterIds, port: 'control', views });
-    onViews(groups, views);
+    const all = { selfId: node.id, voterIds, port: 'control', views } as const;
+    // If a pause ended the isolation, the SCM would send writers to this node again and again.
+    this.isCutOff = this.isCutOff ? !hasRejoined(all, isSettled) : isSettled && isIsolated(all);
+    if (isSettled) onViews(groups, views);
   }
 
   #noteLag(lagMs: number, nowMs: number): void {
     if (this.#lagsMs.push(lagMs) > LAG_SAMPLES) this.#lagsMs.shift();
     if (lagMs < TICK_MS) return;
     this.#settledAtMs = nowMs + SETTLE_MS;
-    this.isCutOff = false;
     for (const { record } of this.#peers.values()) record.excuse(lagMs, nowMs);
   }
 
