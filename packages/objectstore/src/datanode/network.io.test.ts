@@ -51,10 +51,13 @@ test('a member whose stream the commit overtakes has the block, and does not war
   deepEqual(streamWarnings(), []);
 });
 
-test('a stream to a pipeline that has just been closed causes no warning', async () => {
-  await using cluster = await Datanodes.start(1);
+test('a member does not warn if the next in a chain has just closed the pipeline', async () => {
+  await using cluster = await Datanodes.start(2);
   const pipeline = await cluster.pipeline();
-  await cluster.node(0).closePipeline(pipeline);
-  await rejects(cluster.write(pipeline, 1, MIB, 'stream'), { reason: 'Unavailable' });
+  await using client = new OzoneClient(pipeline);
+  await cluster.node(1).closePipeline(pipeline);
+  const routingTable = RoutingTable.chain(cluster.nodes.map(({ ref }) => ref.id));
+  const output = client.raft.dataStream().stream(streamInit(1), { routingTable, commit: false });
+  await rejects(output.end(randomBytes(KIB)).close(), /not found/);
   deepEqual(streamWarnings(), []);
 });

@@ -53,7 +53,10 @@ export async function* roundTrips(store: BedStore): AsyncGenerator<[string, numb
 
 type Times = Record<'PUT' | 'GET', number>;
 
-/** The median times of requests of 2 MiB while one node has 10 Mbit/s, and while it is dead. */
+/**
+ * The median times of requests of 2 MiB while one node has 10 Mbit/s, and while it is dead. The
+ * caller must end the faults.
+ */
 export async function pace(store: BedStore): Promise<{ slow: Times; dead: Times }> {
   const [victim, peer] = await store.leaderFirst();
   const body = randomBytes(2048 * KIB);
@@ -74,7 +77,5 @@ export async function pace(store: BedStore): Promise<{ slow: Times; dead: Times 
     }
     return { PUT: await middleMs(put), GET: await middleMs(get) };
   };
-  const result = { slow: await settled('slow-link'), dead: await settled('kill') };
-  await recover(store);
-  return result;
+  return { slow: await settled('slow-link'), dead: await settled('kill') };
 }

@@ -13,7 +13,7 @@ import {
 import { HostBed } from './bed.js';
 import { chaos } from './chaos.js';
 import { pace, roundTrips } from './costs.js';
-import { FAULT_NAMES, type FaultName, MAIN_FAULT_NAMES } from './faults.js';
+import { FAULT_NAMES, type FaultName, MAIN_FAULT_NAMES, recover } from './faults.js';
 import type { LoadResult } from './load.js';
 import { inNamespaces } from './namespaces.js';
 import { outage } from './outages.js';
@@ -62,6 +62,7 @@ const PARTS = {
       const ratio = (deadMs / slowMs).toFixed(2);
       print(`${`${method} of 2 MiB`.padEnd(24)}${times}: ${ratio} of that rate`);
     }
+    await recover(store);
     return [];
   },
   update: async (store) => report('rolling update', await rollingUpdate(store)),
