@@ -1,4 +1,4 @@
-/** The pieces of blocks of up to 1 MiB share packs (O-52f). */
+/** Pieces of up to 512 KiB, and those of blocks of up to 1 MiB, share packs (O-52f). */
 import { deepEqual } from 'node:assert/strict';
 import { existsSync, readdirSync } from 'node:fs';
 import { test } from 'node:test';
@@ -13,15 +13,17 @@ function filesOf(set: TestShardSet): string[] {
   return readdirSync(folders.find(existsSync)!).filter((name) => /\.(pack|block)$/.test(name));
 }
 
-for (const [title, options, length, files] of [
+for (const [title, options, length, files, k = 2] of [
   ['of 1 MiB go into a pack', { settings }, MIB, ['1.pack']],
   ['of a larger block get files', { settings }, MIB + 64 * KIB, ['1.block']],
+  ['of 512 KiB of a wide code go into a pack', { settings }, 3 * MIB, ['1.pack'], 6],
+  ['above 512 KiB of a wide code get files', { settings }, 3 * MIB + 1, ['1.block'], 6],
   ['of 1 MiB get files before level 5', { settings, level: 4 }, MIB, ['1.block']],
   ['of 1 MiB get files if packs are small', { settings: { packBytes: MIB } }, MIB, ['1.block']],
 ] as const) {
   test(`the pieces ${title}`, async () => {
     await using cluster = await Datanodes.start(1, options);
-    const set = new TestShardSet(cluster, RS_2_1, 1);
+    const set = new TestShardSet(cluster, { k, m: 1 }, 1);
     const block = await cluster.write(await set.open(), 1, length);
     deepEqual(filesOf(set), files);
     await assertReadable(cluster, set, [block]);

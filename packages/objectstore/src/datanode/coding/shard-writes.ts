@@ -17,12 +17,12 @@ import {
   type WholeBlock,
 } from '../../model/pieces.js';
 import type { DatanodeRequest } from '../../proto/datanode-types.js';
-import { isPackedPiece, LARGER_PIECES_LEVEL } from '../../rpc/datanode/packed-pieces.js';
+import { isPackedPiece } from '../../rpc/datanode/packed-pieces.js';
 import { nameOf } from '../../rpc/datanode/reads.js';
 import type { Environment } from '../environment.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
-import type { NewRecord } from '../storage/packs.js';
+import { type NewRecord, packBytesForPieces } from '../storage/packs.js';
 import { type Block, createPiece } from '../storage/rows.js';
 import { encodeTrailer, indexed, TRAILER_LEVEL } from '../storage/trailers.js';
 
@@ -104,11 +104,10 @@ export class ShardWrites {
 
   async #write(container: Container, request: DatanodeRequest): Promise<void> {
     const { localId, chunk = NO_CHUNK, whole } = request;
-    const { index, settings } = this.#environment;
     const data = (request.chunk && request.data) ?? NO_BYTES;
     container.disk?.consume(data.length);
     this.#environment.metrics.written.increment(data.length);
-    if (isPackedPiece(request, levelOf(index) >= LARGER_PIECES_LEVEL ? settings.packBytes : 0)) {
+    if (isPackedPiece(request, packBytesForPieces(this.#environment))) {
       return await this.#commitRecord(container, request, { chunk, data });
     }
     await container.openBlock(localId).write(chunk, data);

@@ -6,14 +6,14 @@
  */
 
 import { loanOf } from 'kontiki/internal';
-import type { NodeRef } from '../../model/blocks.js';
+import { type NodeRef, SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { type Chunk, chunkOf, digestOf, matchesChunk, sliceChunk } from '../../model/checksums.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import type { LocatedShardSet } from '../../model/pieces.js';
 import { Command, createRequest } from '../../proto/datanode-types.js';
 import { gather, type PieceAccess, readCoded } from '../../rpc/datanode/coded-reads.js';
 import type { Environment } from '../environment.js';
-import type { FileSearch } from '../orphans/search.js';
+import type { FileSearch, Place } from '../orphans/search.js';
 import { SLICE_BYTES, trySlice } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
@@ -95,7 +95,8 @@ export class BlockSources {
    */
   async findChecksums(supply: Supply, pieceBytes: number): Promise<readonly Chunk[]> {
     const { block } = supply;
-    for (const place of await this.#orphans.placesOf(block.localId)) {
+    const places = await this.#orphans.placesOf(block.localId);
+    for (const place of places) {
       const header = await this.#orphans.readAt(place, pieceBytes, RECORD_HEADER_BYTES);
       const length = header && recordBytesOf(header);
       if (length === undefined || length > MAX_TRAILER_BYTES) continue;
@@ -104,18 +105,26 @@ export class BlockSources {
       const isSame = whole?.length === block.length && whole.digest === block.digest;
       if (isSame && whole.chunks !== undefined) return whole.chunks;
     }
-    for (const set of supply.sources.layouts) {
-      const chunks = await this.#computeChecksums(set, supply);
-      if (chunks !== undefined && digestOf(chunks) === block.digest) return chunks;
+    // A rebuild gives the piece of a small block no trailer, so its orphan has only the bytes.
+    const orphans = block.length <= SMALL_BLOCK_BYTES ? places : [];
+    for (const place of [undefined, ...orphans]) {
+      for (const set of supply.sources.layouts) {
+        const chunks = await this.#computeChecksums(set, supply, place);
+        if (chunks !== undefined && digestOf(chunks) === block.digest) return chunks;
+      }
     }
     return [];
   }
 
-  async #computeChecksums(set: LocatedShardSet, supply: Supply): Promise<Chunk[] | undefined> {
+  async #computeChecksums(
+    set: LocatedShardSet,
+    supply: Supply,
+    orphan: Place | undefined,
+  ): Promise<Chunk[] | undefined> {
     const chunks: Chunk[] = [];
     for (let offset = 0; offset < supply.block.length; offset += SLICE_BYTES) {
       const length = Math.min(SLICE_BYTES, supply.block.length - offset);
-      const data = await this.#decode(set, supply, { offset, length });
+      const data = await this.#decode(set, supply, { offset, length }, orphan);
       if (data === undefined) return undefined;
       chunks.push(chunkOf(offset, data));
       loanOf(data)?.release();
@@ -127,7 +136,7 @@ export class BlockSources {
   /** An attempt resolves to undefined if its source lacks the bytes, and rejects if it is away. */
   async *#attempts({ localId, supply }: Wanted, chunk: Chunk): AsyncGenerator<Attempt, void> {
     const { offset, length } = chunk;
-    const { id, row } = this.#container;
+    const { row } = this.#container;
     const covering = supply && offset + length <= supply.block.length ? supply : undefined;
     if (covering !== undefined) {
       const isSuspect = (node: NodeRef): number => Number(this.#suspects.has(node.id));
@@ -143,10 +152,8 @@ export class BlockSources {
       yield () => this.#orphans.readAt(place, offset, length);
       if (row.shard === undefined || covering === undefined) continue;
       // An orphan of a shard has its piece, which may be the one that the others lack for decoding.
-      const orphan: PieceAccess['readOrphan'] = async (shardId, { start, end }) =>
-        shardId === id ? await this.#orphans.readAt(place, start, end - start) : undefined;
       for (const set of covering.sources.layouts) {
-        yield () => this.#decode(set, covering, chunk, orphan);
+        yield () => this.#decode(set, covering, chunk, place);
       }
     }
   }
@@ -167,14 +174,18 @@ export class BlockSources {
     set: LocatedShardSet,
     { block }: Supply,
     chunk: Pick<Chunk, 'offset' | 'length'>,
-    readOrphan?: PieceAccess['readOrphan'],
+    orphan?: Place,
   ) {
+    const readOrphan: PieceAccess['readOrphan'] = async (shardId, { start, end }) =>
+      orphan && shardId === this.#container.id
+        ? await this.#orphans.readAt(orphan, start, end - start)
+        : undefined;
     const access: PieceAccess = {
       connect: this.#deps.connect,
       suspects: this.#suspects,
       buffers: this.#deps.environment.buffers,
       signal: this.#signal,
-      ...(readOrphan && { readOrphan }),
+      ...(orphan && { readOrphan }),
     };
     const range = { start: chunk.offset, end: chunk.offset + chunk.length };
     try {

@@ -1,6 +1,6 @@
 /** Rebuilds from fewer than `k` shards, which still have the whole of some small blocks. */
 import { deepEqual, equal, rejects } from 'node:assert/strict';
-import { renameSync } from 'node:fs';
+import { cpSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 import type { BlockRef } from '../../model/blocks.js';
 import { shardIndexOf } from '../../model/pieces.js';
@@ -61,6 +61,26 @@ test('a shard that is away is not replaced while the others lack its pieces (O-5
   equal(failuresOf(node)[0], 'its missing disk may have pieces that the other shards lack');
   await restartAfterMove(`${node.directory}/away`, folder);
   await set.build(2, { replicas: [], layouts: [set.located()] });
+  await assertReadable(cluster, set, blocks);
+});
+
+test('the folder of an abandoned rebuild supplies the pieces that the others lack', async () => {
+  await using cluster = await Datanodes.start(3);
+  const { blocks, layout: set, sources } = await replicated(cluster);
+  const node = set.nodeOf(1);
+  const [index, earlier] = [`${node.directory}/index`, `${node.directory}/earlier`];
+  await node.stop();
+  cpSync(index, earlier, { recursive: true });
+  await node.start();
+  for (const n of [0, 1]) await set.build(n, sources);
+  await node.stop();
+  // Such a folder has no manifest, and the block index has no row for it.
+  rmSync(`${node.containerDirectory(set.idOf(1))}/manifest`);
+  rmSync(index, { recursive: true });
+  renameSync(earlier, index);
+  await node.start();
+  await set.build(1, { replicas: [], layouts: [set.located([1, 2])] });
+  await set.build(2, { replicas: [], layouts: [set.located([2])] });
   await assertReadable(cluster, set, blocks);
 });
 

@@ -104,11 +104,33 @@ export class Rebuild {
     if (this.#order.kind === 'buildContainer') {
       if (state === 'open' && container.isReplica) return 'it is open';
       // A shard that is merely away would be replaced by rows without bytes (spec: O-54c).
-      const isNeeded = container.isAbsent && (await lists.hasLostBlock());
+      const isNeeded = container.isAbsent && (await this.#hasLostBlock(lists));
       return isNeeded ? 'its missing disk may have pieces that the other shards lack' : undefined;
     }
     const isLater = container.isAbsent && commitSequenceId > lists.commitSequenceId;
     return isLater ? 'its missing disk has a later replica than the source' : undefined;
+  }
+
+  /**
+   * The lists cost a seek for the trailer of each block. A shard that has lost a piece is marked as
+   * corrupt, so `k` intact shards on this node make the lists unnecessary.
+   */
+  async #hasLostBlock(lists: SourceLists): Promise<boolean> {
+    const sources = this.#localSourcesOf(lists) ?? [];
+    const intact = sources.filter(({ integrity }) => integrity === 'intact');
+    const isEnough = this.#shard !== undefined && intact.length >= this.#shard.k;
+    return !isEnough && (await lists.hasLostBlock());
+  }
+
+  /** The sources, if all are closed shards on this node of the set that is being built. */
+  #localSourcesOf(lists: SourceLists): Container[] | undefined {
+    const found = lists.localShardIds?.map((id) => this.#deps.containers.get(id));
+    const isSource = (one: Container | undefined): one is Container =>
+      one?.isReplica === true &&
+      one.row.state === 'closed' &&
+      sameShardSet(one.row.shard, this.#shard) &&
+      !one.isForeignTo(this.#order.origin);
+    return found?.every(isSource) ? found : undefined;
   }
 
   /**
@@ -170,19 +192,14 @@ export class Rebuild {
     const shard = this.#shard;
     const { state, blockCount, preservedPacks } = container.row;
     const isEmpty = state === 'copying' && blockCount === 0 && preservedPacks === undefined;
-    const found = lists.localShardIds?.map((id) => this.#deps.containers.get(id));
-    const isSource = (one: Container | undefined): one is Container =>
-      one?.isReplica === true &&
-      one.row.state === 'closed' &&
-      sameShardSet(one.row.shard, shard) &&
-      !one.isForeignTo(this.#order.origin);
-    if (shard === undefined || !isEmpty || !found?.every(isSource)) return undefined;
-    const order = { container, shard, sources: found, refill, signal: this.#signal };
+    const sources = this.#localSourcesOf(lists);
+    if (shard === undefined || !isEmpty || sources === undefined) return undefined;
+    const order = { container, shard, sources, refill, signal: this.#signal };
     const stream = new ShardStream(this.#deps, order);
     return async (from) => {
       const next = await stream.run(from);
       // A source that is being built too may have gone back in its deletions, and gained a block.
-      const sequences = [container, ...found].map(({ row }) => row.deletionSequence);
+      const sequences = [container, ...sources].map(({ row }) => row.deletionSequence);
       if (next > from)
         container.resumeDeletionsAfter(Math.min(lists.deletionSequence, ...sequences));
       return next;

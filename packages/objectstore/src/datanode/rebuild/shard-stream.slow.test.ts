@@ -1,13 +1,15 @@
 /** The rebuild of a shard from the other shards of its node (O-54d). */
 import { deepEqual, equal, ok } from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
+import { OpenFiles } from '../../drive/open-files.js';
 import type { BlockRef } from '../../model/blocks.js';
 import { shardIndexOf } from '../../model/pieces.js';
 import type { Code } from '../../model/redundancy.js';
-import { TestShardSet } from '../coding/shards.test-support.js';
+import { failuresOf, TestShardSet } from '../coding/shards.test-support.js';
 import { Datanodes, KIB, MIB, until } from '../datanodes.test-support.js';
 import { Refill } from './refill.js';
+import { SourceLists } from './source-lists.js';
 
 /** Each size comes once for each shard, so that a shard has every piece of it. */
 const SIZES = [1, 70 * KIB, 256 * KIB + 1, 900 * KIB + 5];
@@ -77,6 +79,65 @@ test('the batches write the same files as the rebuild of single blocks', async (
   await layout.build(0, { replicas: [node.ref], layouts: [] });
   equal(streamed.length, 4);
   ok(contents().every((bytes, n) => bytes.equals(streamed[n]!)));
+});
+
+test('a batch puts pieces into a pack as an upload does, and they are durable', async () => {
+  await using cluster = await Datanodes.start(1, { settings: { packBytes: 16 * MIB } });
+  const { node, layout, blocks, build } = await allButFirst(cluster, { k: 3, m: 1 }, [1536 * KIB]);
+  await build();
+  deepEqual(readdirSync(node.containerDirectory(layout.idOf(0))).sort(), ['1.pack', 'manifest']);
+  await node.cutPower()();
+  await node.start();
+  await assertWhole(cluster, layout, blocks);
+});
+
+test('the packs of `k` sources are each read whole, before any of their records', async (t) => {
+  await using cluster = await Datanodes.start(1);
+  const { node, layout, build } = await allButFirst(cluster, { k: 2, m: 2 }, [KIB, 200 * KIB]);
+  const reads = t.mock.method(OpenFiles.prototype, 'read').mock;
+  await build();
+  const wholeReads = [1, 2, 3].flatMap((index) => {
+    const pack = `${node.containerDirectory(layout.idOf(index))}/1.pack`;
+    const own = reads.calls.map((call) => call.arguments).filter(([path]) => path === pack);
+    const isWhole = own.map(([, buffer, at]) => at === 0 && buffer.length >= statSync(pack).size);
+    return isWhole.flatMap((is, n) => (is ? [n] : []));
+  });
+  deepEqual(wholeReads, [0, 0]);
+});
+
+test('a bad sector in a part of a pack that no row names fails no rebuild', async () => {
+  await using cluster = await Datanodes.start(1);
+  const { node, layout, blocks, build } = await allButFirst(cluster, { k: 2, m: 1 }, [200 * KIB]);
+  node.lossy.badSectors.set(`${node.containerDirectory(layout.idOf(1))}/1.pack`, 0);
+  await build();
+  await assertWhole(cluster, layout, blocks);
+});
+
+test('a missing shard needs no lists only if `k` others are intact (O-54c)', async (t) => {
+  await using cluster = await Datanodes.start(1);
+  const { node, layout, blocks, build } = await allButFirst(cluster, { k: 2, m: 1 }, [MIB]);
+  const loseFirst = async (): Promise<void> => {
+    const folder = node.containerDirectory(layout.idOf(0));
+    await node.stop();
+    rmSync(folder, { recursive: true });
+    await node.start();
+  };
+  await build();
+  await loseFirst();
+  const listings = t.mock.method(SourceLists.prototype, 'hasLostBlock').mock;
+  await build();
+  equal(listings.callCount(), 0);
+  await assertWhole(cluster, layout, blocks);
+
+  await loseFirst();
+  const command = { kind: 'deleteContainer', containerId: layout.idOf(2) } as const;
+  await node.command(command, () => layout.reportOf(2) === undefined);
+  // The third shard gets rows without bytes.
+  await layout.build(2, { replicas: [], layouts: [layout.located([0, 2])] });
+  const refusal = 'its missing disk may have pieces that the other shards lack';
+  const others = { replicas: [], layouts: [layout.located([0])] };
+  await layout.build(0, others, () => failuresOf(node).includes(refusal));
+  equal(layout.reportOf(0), undefined);
 });
 
 for (const fault of ['a flipped bit', 'a bad sector']) {

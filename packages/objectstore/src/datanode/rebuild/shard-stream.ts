@@ -15,14 +15,16 @@ import { loanOf } from 'kontiki/internal';
 import { loopSize } from '../../common/loop-size.js';
 import { allFinished } from '../../common/tasks.js';
 import { pacer } from '../../common/time.js';
-import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { type Chunk, chunkOf } from '../../model/checksums.js';
 import { messageOf } from '../../model/errors.js';
 import { keepsChunks, type ShardOf } from '../../model/pieces.js';
+import { suitsPack } from '../../rpc/datanode/packed-pieces.js';
 import type { Container } from '../storage/container.js';
+import { packBytesForPieces } from '../storage/packs.js';
 import { type Block, createBlock } from '../storage/rows.js';
 import { indexed, trailerFor } from '../storage/trailers.js';
 import type { RebuildDependencies } from './block-sources.js';
+import { PackPrefetch } from './pack-prefetch.js';
 import type { Refill } from './refill.js';
 import { decodeStripe, writerChecksumsOf } from './stripe-decoding.js';
 import { type Stripe, StripePlan } from './stripe-plan.js';
@@ -49,6 +51,7 @@ interface Progress {
 export class ShardStream {
   readonly #deps: RebuildDependencies;
   readonly #order: StreamOrder;
+  readonly #prefetch: PackPrefetch;
   #progress: Progress | undefined;
   #unflushedBytes = 0;
   #flushing: Promise<void> | undefined;
@@ -56,6 +59,7 @@ export class ShardStream {
   constructor(deps: RebuildDependencies, order: StreamOrder) {
     this.#deps = deps;
     this.#order = order;
+    this.#prefetch = new PackPrefetch(deps.environment.files);
   }
 
   /** Stores the blocks from a local id on. Returns the first id that may still be lacking. */
@@ -63,7 +67,8 @@ export class ShardStream {
     const { container, shard, sources } = this.#order;
     const { files } = this.#deps.environment;
     const batches = new StripePlan(shard, container.id, sources).batches(from);
-    let [reader, spare] = [new StripeReader(files), new StripeReader(files)];
+    const newReader = () => new StripeReader(files, this.#prefetch);
+    let [reader, spare] = [newReader(), newReader()];
     const readNext = () => {
       [reader, spare] = [spare, reader];
       const read = this.#read(batches, reader);
@@ -147,7 +152,8 @@ export class ShardStream {
     if (length === 0) return piece;
     const trailer = end === length ? trailerFor(index, container, piece) : undefined;
     let record: Block['record'];
-    if (length <= SMALL_BLOCK_BYTES) {
+    const packBytes = packBytesForPieces(this.#deps.environment);
+    if (data.length === length && suitsPack(length, whole.length, packBytes)) {
       record = await container.packs.append({ localId, chunk, data, trailer });
     } else {
       const path = container.blockPath(localId);

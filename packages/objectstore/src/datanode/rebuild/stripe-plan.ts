@@ -17,6 +17,8 @@ export interface Input {
   readonly source: Container;
   readonly piece: number;
   readonly row: Block;
+  /** The source is one of the `k` whose packs supply nearly all packed pieces. */
+  readonly isPackSource: boolean;
 }
 
 /** The piece that the new shard needs of one block, and the pieces that give it. */
@@ -119,13 +121,15 @@ export class StripePlan {
   #choose(localId: number, whole: WholeBlock, rows: readonly Block[]): Input[] {
     const shard = this.#shard;
     const stored: Input[] = [];
-    for (const source of this.#readable) {
+    for (const [rank, source] of this.#readable.entries()) {
       const row = rows[this.#sources.indexOf(source)] as Block;
       const piece = pieceAt(shard, localId, source.id - shard.firstId);
-      if (pieceBytesOf(shard, whole.length, piece) > 0) stored.push({ source, piece, row });
+      const isEmpty = pieceBytesOf(shard, whole.length, piece) === 0;
+      if (!isEmpty) stored.push({ source, piece, row, isPackSource: rank < shard.k });
     }
     const cell = pieceBytesOf(shard, whole.length, 0);
-    if (cell > SMALL_BLOCK_BYTES) stored.sort((a, b) => workOf(a.source) - workOf(b.source));
+    const isInFiles = stored.some(({ row }) => row.record === undefined);
+    if (isInFiles) stored.sort((a, b) => workOf(a.source) - workOf(b.source));
     const inputs = stored.slice(0, Math.ceil(whole.length / cell));
     for (const { source, row } of inputs) {
       if (source.disk) source.disk.rebuildWork += row.length + (row.record ? 0 : SEEK_BYTES);

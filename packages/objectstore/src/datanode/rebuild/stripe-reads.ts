@@ -4,6 +4,7 @@ import type { Environment } from '../environment.js';
 import { placeOf } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import { storedBytesOf } from '../storage/rows.js';
+import type { PackPrefetch } from './pack-prefetch.js';
 import type { Stripe } from './stripe-plan.js';
 
 export interface ReadStripe extends Stripe {
@@ -34,10 +35,12 @@ const NO_BYTES = new Uint8Array(0);
 /** Reads stripes into one buffer. A result is a view of it, and is valid until the next read. */
 export class StripeReader {
   readonly #files: Environment['files'];
+  readonly #prefetch: Pick<PackPrefetch, 'read'>;
   #buffer = Buffer.alloc(0);
 
-  constructor(files: Environment['files']) {
+  constructor(files: Environment['files'], prefetch: Pick<PackPrefetch, 'read'>) {
     this.#files = files;
+    this.#prefetch = prefetch;
   }
 
   /** After a rejection it must not be used again, since a read that has timed out may continue. */
@@ -51,9 +54,11 @@ export class StripeReader {
     const bySource = [...rangesOf(stripes).values()].map(runsOf);
     const total = bySource.flat().reduce((sum, { start, end }) => sum + end - start, 0);
     if (this.#buffer.length < total) this.#buffer = Buffer.allocUnsafeSlow(Math.ceil(1.25 * total));
+    const packs = packsOf(batch);
     let used = 0;
     const readInOrder = async (runs: readonly Run[]): Promise<void> => {
       for (const { path, start, end, ranges } of runs) {
+        if (packs.has(path)) await this.#prefetch.read(path);
         const bytes = this.#buffer.subarray(used, used + end - start);
         used += bytes.length;
         bytes.fill(0, await this.#files.read(path, bytes, start));
@@ -64,6 +69,15 @@ export class StripeReader {
     await allFinished(bySource.map(readInOrder));
     return stripes;
   }
+}
+
+/** The paths of the packs of which the rebuild will need most bytes. */
+function packsOf(batch: readonly Stripe[]): Set<string> {
+  const paths = new Set<string>();
+  for (const { source, row, isPackSource } of batch.flatMap(({ planned }) => planned.inputs)) {
+    if (isPackSource && row.record !== undefined) paths.add(source.packs.pathOf(row.record[0]));
+  }
+  return paths;
 }
 
 /** By source, and then by file. */

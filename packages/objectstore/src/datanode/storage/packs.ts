@@ -6,7 +6,9 @@
 import type { TermIndex } from 'kontiki';
 import { readBuffer, unlessMissing } from '../../common/files.js';
 import { loopSize } from '../../common/loop-size.js';
+import { levelOf } from '../../db/levels.js';
 import type { Chunk } from '../../model/checksums.js';
+import { LARGER_PIECES_LEVEL } from '../../rpc/datanode/packed-pieces.js';
 import type { Environment } from '../environment.js';
 import { headerOf, recordsIn } from './pack-records.js';
 import type { ContainerRow, PackPosition } from './rows.js';
@@ -65,6 +67,10 @@ export function packsAmong(names: Iterable<string>): number[] {
   const packs = [...names].filter((name) => /^\d+\.pack$/.test(name));
   return packs.map((name) => Number.parseInt(name, 10)).sort((a, b) => a - b);
 }
+
+/** The size of packs that decides which pieces suit them. See `suitsPack`. */
+export const packBytesForPieces = ({ index, settings }: Environment): number =>
+  levelOf(index) >= LARGER_PIECES_LEVEL ? settings.packBytes : 0;
 
 /** The pack files of one container. */
 export class Packs {
