@@ -171,7 +171,7 @@ const Protection = ({ report: { storage, backupMs, site } }: { report: StoreRepo
   <dl class="stats small">
     <Survives survives={storage?.redundancy?.survives} />
     <Repair storage={storage} />
-    <Stat label="Last backup" value={backupMs === undefined ? 'None yet' : ago(backupMs)}>
+    <Stat label="Last backup" value={backupMs === undefined ? 'None known' : ago(backupMs)}>
       of names and settings, on these drives
     </Stat>
     <SecondSite {...(site && { site })} />

@@ -56,11 +56,16 @@ function remedyFor(message: string): string {
   );
 }
 
+/** For a `HostEnded` whose host was killed. */
+const AFTER_KILL =
+  'Its drive has not failed, and the commands `start` and `server` restart the node by ' +
+  'themselves. Find out what has killed that process, such as a lack of memory';
+
 /** Any failure of a database's engine or files, as a DatabaseError. */
 export function unavailable(where: string, cause: unknown): DatabaseError {
   if (cause instanceof DatabaseError) return cause;
-  const remedy = remedyFor(messageOf(cause));
-  const next = `${remedy}, then restart the node`;
+  const isKilled = cause instanceof Error && 'isKilled' in cause && cause.isKilled === true;
+  const next = isKilled ? AFTER_KILL : `${remedyFor(messageOf(cause))}, then restart the node`;
   const problem = `the database ${where} failed: ${messageOf(cause)}`;
   const details = { problem, next };
   return new DatabaseError('Unavailable', `${problem}. ${next}`, { cause, details });

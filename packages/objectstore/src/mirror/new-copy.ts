@@ -9,7 +9,14 @@ import { divergenceText } from './former-copies.js';
 import { databasesOf } from './mirrored-rows.js';
 import { beginToKeep, finishKeeping } from './outdated-copy.js';
 import type { Admission, Place } from './place.js';
-import { hasDiverged, isCovered, isOfCopy, type Roster, type SharedStamp } from './roster.js';
+import {
+  hasDiverged,
+  isCovered,
+  isOfCopy,
+  type Roster,
+  type SharedStamp,
+  STAMP_FILE,
+} from './roster.js';
 import { copyTree, type Tree, treeOf } from './trees.js';
 
 export interface CopyContext {
@@ -53,9 +60,11 @@ async function takeOver(context: CopyContext, place: Place): Promise<void> {
   const isKnown = stamp?.nodeId === own.nodeId && isCovered(stamp, own);
   if (!isKnown || (await mayBeFurther(place, stamp, own))) {
     const isDiverged = hasDiverged(stamp, own);
+    const isRecordDamaged = !stamp && (await place.fs.exists(`${place.path}/${STAMP_FILE}`));
     const folder = await place.setAside(isDiverged);
     const event = logEvent({ code: 'metadata-set-aside' });
-    const what = isKnown ? 'that may have later changes' : 'of another history';
+    const unknown = isRecordDamaged ? `with a damaged ${STAMP_FILE}` : 'of another history';
+    const what = isKnown ? 'that may have later changes' : unknown;
     const text = `${place.path} had metadata ${what}, which is kept in ${folder}`;
     if (folder !== undefined) logger.log('warn', text, event);
     if (folder !== undefined && isDiverged) logger.log('error', divergenceText(folder));

@@ -52,6 +52,20 @@ test('a copy whose progress counter has gone back starts no node (O-83b)', () =>
   }
 });
 
+test('an image from an earlier run is reported as an image, and not as a missing drive', () => {
+  const roster = rosterOf(4, 3);
+  const image = folder({ ...roster, generation: 4 }, '0', { history: [4] });
+  for (const [present, absent] of [
+    [['3'], '/1, /2'],
+    [['1', '3'], '/2'],
+  ] as const) {
+    const found = [image, ...present.map((id) => folder(roster, id))];
+    const { message } = errorOf(decideStartup(found, false));
+    assert.ok(message.includes(`last seen at ${absent}, whatever`), message);
+    assert.match(message, /The metadata in \/0 has gone back to an earlier image/);
+  }
+});
+
 test('of a copy and its older clone, the copy is used in either order', () => {
   const roster = rosterOf(2, 2);
   const found = [

@@ -192,11 +192,15 @@ function chooseCopies(
   const hasLatest = standing.current.length > 0;
   const older = stamps.find(isOfCopy)?.roster;
   const hasOutdated = older ?? spare.some(({ names }) => names.some(isOutdatedCopy));
+  // Unlike `standing.images`, these include the images from before the latest roster.
+  const goneBack = stamps.filter(
+    (one) => latest.members.includes(one.placeId) && !standing.current.includes(one),
+  );
   const missing: Refusal = {
     kind: 'drives-missing',
     paths: pathsBeyond([latest, ...announced], isHere),
     best: hasLatest ? 'latest' : hasOutdated ? 'outdated' : 'none',
-    images: foldersOf(standing.images).map(({ path }) => path),
+    images: foldersOf(goneBack).map(({ path }) => path),
     unusable: found.filter((one) => !isUsable(one)),
   };
   if (!isForced && !isProven) return missing;

@@ -59,18 +59,22 @@ export function drivesMissing(
   best: BestCopy,
   { images = [], unusable = [] }: Present = {},
 ): StoreError {
-  const which = `those last seen at ${paths.join(', ')}, whatever is mounted there now`;
+  const absent = paths.filter((path) => !images.includes(path));
+  const listed = absent.length > 0 ? absent : paths;
+  const which = `those last seen at ${listed.join(', ')}, whatever is mounted there now`;
   const what = `too many drives of this node are missing or cannot be used: ${which}`;
   const denied = unusable.find(({ problem }) => permissionAdviceFor(problem));
   const causes = [
-    images.length > 0 && `The metadata in ${images.join(', ')} has gone back to an earlier image`,
+    images.length > 0 &&
+      `The metadata in ${images.join(', ')} has gone back to an earlier image, and does not count`,
     denied && `${denied.path} cannot be used: ${messageOf(denied.problem)}`,
     permissionAdviceFor(denied?.problem),
   ];
   const command =
     best === 'latest'
       ? "run `kontiki-objectstore declare-lost` with all of this node's --disk and --dir"
-      : '`kontiki-objectstore restore` goes on from the latest copy or backup that is left';
+      : '`kontiki-objectstore restore` goes on from the latest copy or backup that is left, once ' +
+        'you leave out the --disk of each lost drive';
   const why = `They ${best === 'latest' ? 'may ' : ''}have writes that the others lack`;
   const next = `${why}, so mount them. If they are permanently lost, ${command}`;
   const details = { awaitsDrives: true, isMetadataLost: best === 'none' };

@@ -4,9 +4,10 @@ import type { StatusSource } from '../client/status/status.js';
 import type { Scheduler } from '../common/scheduler.js';
 import { within } from '../common/time.js';
 import { unknownMethod } from '../db/executor.js';
+import { isDriveError, permissionAdviceFor } from '../drive/errors.js';
 import type { Upkeep } from '../mirror/upkeep.js';
 import type { AuditQuery } from '../model/audit-query.js';
-import { StoreError } from '../model/errors.js';
+import { messageOf, StoreError } from '../model/errors.js';
 import { type Finding, finding, type NodeFinding } from '../model/findings.js';
 import { AUDIT_QUERY } from '../rpc/api/audit-api.js';
 import type { DiskReport } from '../rpc/api/heartbeat-api.js';
@@ -53,9 +54,13 @@ export interface NodeServiceDependencies extends Pick<Inspected, 'mirror' | 'rol
 
 const MAX_UNACCOUNTED = 1000;
 
-function busyFinding(node: string): NodeFinding {
-  const what = `${node} could not examine its drives in time`;
-  const next = 'Repeat the command. A drive that hangs is named within seconds';
+/** Without `error`, the examination has timed out. */
+function busyFinding(node: string, error: unknown): NodeFinding {
+  const why = error === undefined ? ' in time' : `: ${messageOf(error)}`;
+  const what = `${node} could not examine its drives${why}`;
+  const next =
+    permissionAdviceFor(error) ??
+    'Repeat the command. A drive that hangs or fails is named within seconds';
   return { ...finding('NodeBusy', { node }, what, next), blocksStop: true, blocksRepair: true };
 }
 
@@ -143,8 +148,15 @@ export class NodeService {
   async #inspect(): Promise<NodeInspection> {
     const { mirror, upkeep, scheduler, platform, roles } = this.#deps;
     const { id, address } = this.#deps.describe();
-    const found = await within(platform.runtime, INSPECT_WAIT_MS, this.#examineDrives(address));
-    const ifBusy = () => [busyFinding(address), ...(roles.datanode?.knownFindings ?? [])];
+    let failure: unknown;
+    // A node that rejects this call would be reported as one that does not answer.
+    const examined = this.#examineDrives(address).catch((error) => {
+      if (!isDriveError(error)) throw error;
+      failure = error;
+      return undefined;
+    });
+    const found = await within(platform.runtime, INSPECT_WAIT_MS, examined);
+    const ifBusy = () => [busyFinding(address, failure), ...(roles.datanode?.knownFindings ?? [])];
     const { findings = ifBusy(), paths = [], backup } = found ?? {};
     const ofMirror = mirrorFindings(mirror, upkeep, address);
     const ofTasks = taskFindings(scheduler, address);

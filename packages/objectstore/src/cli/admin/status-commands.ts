@@ -4,6 +4,7 @@ import { ExitCode } from 'kontiki/cli';
 import type { ObjectStore } from '../../client/object-store.js';
 import { siteText } from '../../client/status/site-findings.js';
 import type { ClusterStatus } from '../../client/status/status.js';
+import { hasCode } from '../../model/findings.js';
 import { counted, durationText } from '../../model/text.js';
 import type { GroupMembers } from '../../rpc/api/group-api.js';
 import type { DiskReport } from '../../rpc/api/heartbeat-api.js';
@@ -107,7 +108,8 @@ function printStatus(status: ClusterStatus): void {
   for (const { name, backlog, dropped } of status.webhooks ?? []) {
     printLine(`Webhook ${name}: backlog ${backlog}, dropped ${dropped}`);
   }
-  const none = status.nodes?.length === 0 ? 'unknown' : 'none yet';
+  const isUnexamined = findings.some((one) => hasCode(one, 'NodeBusy', 'NodeUnreachable'));
+  const none = status.nodes?.length === 0 || isUnexamined ? 'unknown' : 'none yet';
   printLine(`Last backup on the disks: ${backupMs ? new Date(backupMs).toISOString() : none}`);
   if (status.site !== undefined) printLine(siteText(status.site));
   for (const line of placementLines(status)) printLine(line);

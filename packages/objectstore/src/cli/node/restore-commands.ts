@@ -12,6 +12,7 @@ import type {
 import { addTlsOptions, repeated } from '../arguments.js';
 import { ProgressLine, printJson, printLine } from '../output.js';
 import { repeatedDisks } from './drive-paths.js';
+import { mergeWarnings } from './merged-warnings.js';
 
 interface RestoreFlags extends TlsFiles {
   readonly dir?: string;
@@ -99,7 +100,7 @@ async function run(source: RestoreRequest['source'], flags: RestoreFlags): Promi
     onProgress: (text) => progress.show(text),
     confirm(plan) {
       progress.end();
-      if (!flags.json) printPlan(plan);
+      if (!flags.json) printPlan(plan, flags);
       return flags.yes === true;
     },
   }).finally(stopListening);
@@ -107,7 +108,7 @@ async function run(source: RestoreRequest['source'], flags: RestoreFlags): Promi
   if (flags.json) return printJson<'restore, recover'>(result);
   if (!result.isDone) return printLine('Nothing was changed. Repeat the command with --yes.');
   progress.end();
-  if (result.action === 'none') printPlan(result);
+  if (result.action === 'none') printPlan(result, flags);
   else if (result.action === 'new-cluster' || result.action === 'await-cluster') {
     printLine('Done. Start this node and the others, and run `kontiki-objectstore fsck`.');
     printLine('Nothing is deleted or expired until you run `kontiki-objectstore unfreeze`.');
@@ -150,7 +151,8 @@ function printMetadata({ metadata, combined = [] }: RestorePlan): void {
     printLine(`Their metadata comes from ${om}.`);
   } else printLine(`The OM comes from ${om}, and the SCM from ${scm}.`);
   const content = `${counted(buckets, 'bucket')} and ${counted(keys, 'key')}`;
-  printLine(`It has ${content}, up to the log entry ${appliedIndex}. Any later changes are lost.`);
+  const loss = backup ? 'Any later changes are lost' : 'If there were later changes, they are lost';
+  printLine(`It has ${content}, up to the log entry ${appliedIndex}. ${loss}.`);
 }
 
 function printCombined(combined: CombinedDatabase): void {
@@ -168,7 +170,7 @@ function printCombined(combined: CombinedDatabase): void {
   }
 }
 
-function printPlan(plan: RestorePlan): void {
+function printPlan(plan: RestorePlan, { disk = [] }: RestoreFlags): void {
   const { action, address, index, combined = [], setAside, warnings } = plan;
   printLine(`${address} ${ACTIONS[action]}`);
   printMetadata(plan);
@@ -179,5 +181,5 @@ function printPlan(plan: RestorePlan): void {
     printLine('if they are erasure-coded and the SCM knows their containers.');
   }
   for (const path of setAside) printLine(`${path} is renamed, and kept.`);
-  for (const text of warnings) printLine(`warning: ${text}`);
+  for (const text of mergeWarnings(warnings, disk)) printLine(`warning: ${text}`);
 }

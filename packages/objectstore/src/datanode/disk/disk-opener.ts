@@ -1,5 +1,6 @@
 /** Finds out which disk is at a path, formats an empty one, and locks it. */
 
+import { isWithin } from 'kontiki/internal';
 import { unlessMissing, writeFile } from '../../common/files.js';
 import { randomUuid } from '../../common/ids.js';
 import { isOutOfSpace, isReadOnly } from '../../drive/errors.js';
@@ -90,7 +91,7 @@ export class DiskOpener {
     try {
       await this.lock(disk).catch((error) => {
         if (!isReadOnly(error)) throw error;
-        disk.isReadOnly = true;
+        disk.markReadOnly(error);
       });
       if (!disk.isReadOnly) {
         const folder = disk.containersDirectory;
@@ -129,6 +130,23 @@ export class DiskOpener {
     await writeFile(fs, file, (append) => append(new Uint8Array(1)))
       .then(() => fs.unlink(file))
       .catch((error) => (isOutOfSpace(error) ? undefined : Promise.reject(error)));
+  }
+
+  /**
+   * Whether the file or folder that was refused still is. `probe` cannot tell, since it writes to
+   * the top of the disk.
+   */
+  async isStillDenied({ denial, path: top, fs }: Disk): Promise<boolean> {
+    const { path } = (denial ?? {}) as { readonly path?: unknown };
+    if (typeof path !== 'string' || !isWithin(path, top)) return false;
+    // From the top down, because nothing below a folder that is denied can be examined.
+    let current = top;
+    for (const name of path.slice(top.length + 1).split('/')) {
+      current = `${current}/${name}`;
+      if (!(await fs.exists(current))) return false;
+      if (!(await fs.isWritable(current))) return true;
+    }
+    return false;
   }
 
   async lock(disk: Disk): Promise<void> {

@@ -37,6 +37,8 @@ export function diskFailureOf(error: unknown): DiskFailure {
   };
 }
 
+const partsOf = ({ state: _state, isHung: _isHung, ...parts }: DiskFailure) => parts;
+
 export class Disk {
   readonly id: string;
   readonly path: string;
@@ -51,6 +53,8 @@ export class Disk {
   /** The bytes that rebuilds have read from it, with each seek counted as some more. */
   rebuildWork = 0;
   isReadOnly = false;
+  /** The error that has made the disk read-only, if permissions have caused that error. */
+  denial: unknown;
   /** False for one that holds containers and that the node's options leave out. */
   isNamed = true;
   /** An operator wants its containers moved to other disks. */
@@ -138,14 +142,25 @@ export class Disk {
         ...report,
         ...(device && { device: device.drive }),
         ...(device?.isUnknown && { isDeviceUnknown: true }),
+        ...(this.denial !== undefined && { failureParts: partsOf(diskFailureOf(this.denial)) }),
       };
-    const { state: _state, isHung: _isHung, ...failureParts } = failure;
+    const failureParts = partsOf(failure);
     const { problem, next } = failure;
     return { ...report, failure: next ? `${problem}. ${next}` : problem, failureParts };
   }
 
   get #reserveBytes(): number {
     return Math.min(this.#settings.diskReserveBytes, Math.floor(this.#totalBytes / 4));
+  }
+
+  markReadOnly(cause: unknown): void {
+    this.isReadOnly = true;
+    this.denial = permissionAdviceFor(cause) === undefined ? undefined : cause;
+  }
+
+  markWritable(): void {
+    this.isReadOnly = false;
+    this.denial = undefined;
   }
 
   /** From now on no write and no removal begins on it (spec: O-80e). */

@@ -1,4 +1,4 @@
-import { deepEqual, equal, rejects } from 'node:assert/strict';
+import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { cpSync, renameSync } from 'node:fs';
 import { test } from 'node:test';
 import { type Logger, nodeRuntime } from 'kontiki';
@@ -85,6 +85,21 @@ test('a disk that was given up keeps its packs until it is in use again (O-80e)'
   await disks.check();
   await files.remove(`${path}/${PACK}`);
   equal(filesIn(path)[PACK], undefined);
+});
+
+test('a disk stays read-only while a folder is denied, and its report says why', async (t) => {
+  await using bed = await oneDisk();
+  const disk = bed.disks.at(bed.path);
+  const folder = disk.containersDirectory;
+  const denied = t.mock.method(disk.fs, 'isWritable', async (path) => path !== folder).mock;
+  const error = Object.assign(new Error('EACCES'), { code: 'EACCES', path: `${folder}/7` });
+  bed.disks.onWriteError(disk, error);
+  await bed.disks.check();
+  deepEqual([disk.state, disk.report.failureParts?.problem], ['read-only', 'EACCES']);
+  match(`${disk.report.failureParts?.next}`, /chown -R/);
+  denied.restore();
+  await bed.disks.check();
+  deepEqual([disk.state, disk.report.failureParts], ['healthy', undefined]);
 });
 
 test('the return of a disk is logged although its path has had another', async () => {

@@ -3,7 +3,7 @@ import { codeOf } from '../../common/files.js';
 import { randomUuid } from '../../common/ids.js';
 import { logEvent } from '../../common/log-events.js';
 import { allFinished } from '../../common/tasks.js';
-import { isDriveError, isOutOfSpace, isReadOnly } from '../../drive/errors.js';
+import { isDriveError, isOutOfSpace, isReadOnly, permissionAdviceFor } from '../../drive/errors.js';
 import { messageOf, StoreError } from '../../model/errors.js';
 import { joinOverlapping } from '../../rpc/api/drives.js';
 import type { Environment } from '../environment.js';
@@ -237,12 +237,13 @@ export class Disks {
       if (!(await fs.isWritable(disk.path))) {
         // That call also says no when the disk has just gone, which this one tells apart.
         await this.#opener.checkIdentity(disk);
-        return this.#markReadOnly(disk, new Error('its file system refuses writes'));
+        if (disk.isWritable) this.#markReadOnly(disk, await this.#whyUnwritable(disk));
+        return;
       }
-      if (!disk.isReadOnly || !backoff.isOver) return;
+      if (!disk.isReadOnly || !backoff.isOver || (await this.#opener.isStillDenied(disk))) return;
       await this.#opener.lock(disk);
       await this.#opener.probe(disk);
-      disk.isReadOnly = false;
+      disk.markWritable();
       this.#environment.logger.log('warn', `the disk ${disk.path} takes writes again`);
       this.#events.onChange(disk);
     } catch (error) {
@@ -250,6 +251,12 @@ export class Disks {
       if (disk.isReadOnly && isReadOnly(error)) backoff.noteFailure(error);
       else this.fail(disk, error);
     }
+  }
+
+  /** Only the error of a write tells a wrong owner from a read-only file system. */
+  async #whyUnwritable(disk: Disk): Promise<unknown> {
+    const error = await this.#opener.probe(disk).catch((cause) => cause);
+    return permissionAdviceFor(error) ? error : new Error('its file system refuses writes');
   }
 
   /** Opens what is at the path of a failed disk: that disk again, a former one, or an empty one. */
@@ -294,9 +301,10 @@ export class Disks {
 
   #markReadOnly(disk: Disk, cause: unknown): void {
     if (!disk.isWritable) return;
-    disk.isReadOnly = true;
+    disk.markReadOnly(cause);
     disk.queue.backoff.noteFailure(cause);
-    const text = `the disk ${disk.path} is only read from now on: ${messageOf(cause)}`;
+    const what = `the disk ${disk.path} is only read from now on: ${messageOf(cause)}`;
+    const text = [what, permissionAdviceFor(cause) ?? []].flat().join('. ');
     this.#environment.logger.log('error', text, logEvent({ code: 'disk-read-only' }));
     this.#events.onChange(disk);
   }

@@ -85,7 +85,8 @@ export const NODE_FINDINGS = {
       'narrower code if they are too few.',
     remedy:
       'Check its file system, and mount it writable. `status` says whether the drive can be ' +
-      'swapped, or must be emptied first.',
+      'swapped, or must be emptied first. If `status` shows EACCES or EPERM, reads may fail ' +
+      "too: give the node's user all files of the disk instead, as with `chown -R`.",
     guides: ['failed-disk'],
   },
   DiskFull: {

@@ -181,8 +181,10 @@ export const SERVICE_FINDINGS = {
   NodeBusy: {
     severity: 'warning',
     fields: ['node'],
-    meaning: 'A node could not examine its drives in time.',
-    remedy: 'Repeat the command. A drive that hangs is named within seconds.',
+    meaning: 'A node could not examine its drives in time, or has met an error on one.',
+    remedy:
+      'Repeat the command. A drive that hangs or fails is named within seconds. For EACCES or ' +
+      "EPERM, give the node's user all files of each `--disk` and `--dir`.",
     guides: ['failed-disk'],
   },
   FormerMetadata: {

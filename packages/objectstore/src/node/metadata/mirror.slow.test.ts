@@ -13,6 +13,7 @@ import {
 } from 'node:fs';
 import { test } from 'node:test';
 import type { Logger } from 'kontiki';
+import { routedFileSystem } from '../../drive/file-systems.js';
 import { machinePlatform } from '../platform.js';
 import { restoreNode } from '../recovery/restore.js';
 import { DEAD_DRIVE, nodeOnDrives } from './mirror.test-support.js';
@@ -142,6 +143,35 @@ test('a database that is behind in one copy is complete before that copy is need
   await bed.verify();
 });
 
+test('`declare-lost` runs beside a node that waits, and not beside one that serves', async () => {
+  await using bed = await nodeOnDrives(FOUR, { redundancy: 'rs-3-1' });
+  const node = { directory: bed.at('ssd/meta') };
+  await bed.start();
+  await bed.until('two copies', async () => (await bed.copies()).length === 2);
+  await assert.rejects(bed.declareLost(node, false), /the node is using these drives/);
+  await bed.stop();
+  for (const name of FOUR) bed.broken.set(name, DEAD_DRIVE);
+  // The first attempt of the node keeps the lock of its directory until the command has met it.
+  let [isLocked, isRefused] = [false, false];
+  const tryLock = async (path: string, owner: string) => {
+    const lock = await bed.real.tryLock(path, owner);
+    if (lock === undefined) isRefused = true;
+    else isLocked = true;
+    await bed.until('the command', async () => isRefused);
+    return lock;
+  };
+  bed.broken.set('ssd', { ...routedFileSystem(() => bed.real), tryLock });
+  const started = bed.start();
+  try {
+    await bed.until('the lock', async () => isLocked);
+    const { lost, kept } = await bed.declareLost(node, false);
+    assert.deepEqual([lost.length, kept], [FOUR.length, [node.directory]]);
+  } finally {
+    bed.broken.clear();
+    await started;
+  }
+});
+
 test('two drives that have run apart are reported, and the runbook brings all back', async () => {
   const lines: string[] = [];
   const logger: Logger = {
@@ -168,7 +198,7 @@ test('two drives that have run apart are reported, and the runbook brings all ba
   ] as const) {
     bed.broken.set(away, DEAD_DRIVE);
     const waiting = bed.until('the wait', async () => count(/^warn: the node waits/) > 0);
-    await Promise.all([bed.start(), waiting.then(bed.declareLost)]);
+    await Promise.all([bed.start(), waiting.then(() => bed.declareLost())]);
     await put(here);
     await bed.stop();
     bed.broken.clear();

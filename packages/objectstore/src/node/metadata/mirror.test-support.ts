@@ -14,6 +14,8 @@ import { QUICK, WAIT_MS } from '../test/cluster.test-support.js';
 
 const fail = () => Promise.reject(Object.assign(new Error('EIO: i/o error'), { code: 'EIO' }));
 
+const NO_ABORT = new AbortController().signal;
+
 /** Every operation fails. */
 export const DEAD_DRIVE = routedFileSystem(
   () => new Proxy({} as StoreFileSystem, { get: () => fail }),
@@ -55,8 +57,8 @@ export async function nodeOnDrives(names: readonly string[], common: Partial<Nod
         ...options,
       });
     },
-    declareLost: () =>
-      declareLost(platform(), { disks, signal: new AbortController().signal }, true),
+    declareLost: (more: { directory?: string } = {}, isConfirmed = true) =>
+      declareLost(platform(), { disks, signal: NO_ABORT, ...more }, isConfirmed),
     async stop() {
       await node?.close();
       node = undefined;

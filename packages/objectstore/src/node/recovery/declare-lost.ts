@@ -19,7 +19,8 @@ export async function declareLost(
 ): Promise<LostDrives> {
   const directory = await openStopped(platform, node).catch((cause) => {
     if (!(cause instanceof PlaceInUse)) throw cause;
-    const next = 'If it serves, nothing needs to be done. If it still waits, repeat this command';
+    const next =
+      'If it serves, nothing needs to be done. Otherwise stop it, and repeat this command';
     throw withNextStep('PreconditionFailed', 'the node is using these drives', next, { cause });
   });
   try {
@@ -27,7 +28,8 @@ export async function declareLost(
     if (doubt === 'outdated' || (copies.stamp ?? directory.record) === undefined) {
       const what = 'none of these folders has the current metadata of a node';
       const next =
-        'Check --disk and --dir, and mount the drives. If all copies are lost, run `restore`';
+        'Check --disk and --dir, and mount the drives. If all current copies are lost, run ' +
+        '`restore`, and leave out the --disk of each lost drive';
       throw withNextStep('PreconditionFailed', what, next);
     }
     const lost = doubt === undefined ? [] : copies.missingPaths;

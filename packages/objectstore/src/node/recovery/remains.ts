@@ -58,7 +58,10 @@ export async function findRemains(search: Search): Promise<Remains> {
   const { fileSystem: fs } = platform;
   const { source, from, disks: named = [], join: seeds = [], onProgress } = request;
   const { record, path } = directory;
-  const disks = await findDisks(fs, { named, directory: path, record }, warn);
+  const isRepair = source === 'backup' && from === undefined;
+  const mayDeclareLost = isRepair && record !== undefined && directory.mirror.doubt === 'unproven';
+  const disks = await findDisks(fs, { named, directory: path, record, mayDeclareLost }, warn);
+  if (directory.damage !== undefined) warn(directory.damage);
   const { members } = directory.mirror.copies;
   if (source === 'member' && request.directory && !members.some((one) => one.isDirectory)) {
     const used = `The copies in ${members.map((one) => one.path).join(', ')} are read and changed`;
@@ -154,8 +157,11 @@ function identify(
   const node = record ?? index?.node;
   const address = given === undefined ? node?.address : formatAddress(parseAddress(given));
   if (address === undefined) {
-    const next = 'Give it an --address, or name the --disk directories of the node that it was';
-    throw new StoreError('InvalidArgument', `${path} becomes a new node. ${next}`);
+    const what = `nothing in the named folders says which address the node of ${path} had`;
+    const next =
+      'Name every --disk that the node had. Only if all of its other disks are lost, or if it is ' +
+      'a new node, give it an --address';
+    throw new StoreError('InvalidArgument', `${what}. ${next}`);
   }
   const id = node?.id ?? disks.owner?.nodeId ?? randomUuid(platform.runtime);
   return { id, address, roles: node?.roles ?? ROLE_NAMES, cluster };

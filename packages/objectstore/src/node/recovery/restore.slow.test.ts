@@ -1,6 +1,6 @@
 /** A plain `restore`, and a start without a directory, keep all that is intact (O-90, O-91). */
 import assert from 'node:assert/strict';
-import { mkdir, readFile, rm } from 'node:fs/promises';
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { createTlsIssuer } from 'kontiki/testing';
@@ -38,6 +38,16 @@ async function store(size: number, common: Partial<NodeOptions> = {}) {
   };
 }
 
+test('the plan names a damaged `node.json`', async () => {
+  await using nodes = await store(1);
+  const { client } = await nodes.start(0);
+  await client.admin.backUpToDisks();
+  await nodes.stop(0);
+  await writeFile(nodes.pathOf(0, 'node.json'), '{');
+  const { warnings } = await nodes.restore(0, { confirm: () => false });
+  assert.match(warnings.join(), /node\.json is unreadable: it is not JSON in UTF-8$/);
+});
+
 test('an intact node is left alone, and a lost block index is restored alone', async () => {
   await using nodes = await store(1);
   const { client, clusterId } = await nodes.start(0);
@@ -48,7 +58,7 @@ test('an intact node is left alone, and a lost block index is restored alone', a
   const record = await readFile(nodes.pathOf(0, 'node.json'), 'utf8');
   const replacement = `${nodes.diskOf(0)}-new`;
   const disks = [replacement, nodes.diskOf(0)];
-  await assert.rejects(nodes.restore(0, { disks }), /is not a disk of the store/);
+  await assert.rejects(nodes.restore(0, { disks }), /not a disk of .*without the --disk/);
   await mkdir(replacement);
   const idle = await nodes.restore(0, { disks, confirm: () => assert.fail('nothing to confirm') });
   assert.deepEqual([idle.action, idle.isDone, idle.setAside], ['none', true, []]);

@@ -98,24 +98,35 @@ interface NamedDisks {
   /** It may have the default disk. */
   readonly directory: string;
   readonly record: NodeRecord | undefined;
+  /** The node waits for drives, and has a copy of the metadata that may be current. */
+  readonly mayDeclareLost: boolean;
+}
+
+function notDisks(paths: readonly string[], mayDeclareLost: boolean): StoreError {
+  const what = paths.map((path) => `${path} is not a disk of the store`).join(', and ');
+  const ifLost = mayDeclareLost
+    ? 'run `kontiki-objectstore declare-lost` with the same flags, since this node needs no restore'
+    : 'repeat this command without the --disk of that drive';
+  const next =
+    `If a drive is permanently lost, ${ifLost}. ` +
+    'Otherwise mount the drive, and give the path that the node had as its --disk';
+  return new StoreError('InvalidArgument', `${what}. ${next}`);
 }
 
 /** The disks for a restore. Refuses a path that is neither a disk nor an empty replacement. */
 export async function findDisks(
   fs: StoreFileSystem,
-  { named, directory, record }: NamedDisks,
+  { named, directory, record, mayDeclareLost }: NamedDisks,
   warn: (text: string) => void,
 ): Promise<StoreDisks> {
+  const others: string[] = [];
   for (const path of named.map((one) => resolve(one))) {
     if ((await readDiskIdentity(fs, path)) !== undefined) continue;
-    if (!(await fs.exists(path)) || !(await isEmptyDisk(fs, path))) {
-      const next =
-        'Mount it, and give the path that the node had as its --disk. Leave out a lost one. ' +
-        'A node that only waits for drives needs `declare-lost`';
-      throw new StoreError('InvalidArgument', `${path} is not a disk of the store. ${next}`);
-    }
-    warn(`${path} is empty, and is taken for a new disk. If its drive is not mounted, mount it`);
+    if (!(await fs.exists(path)) || !(await isEmptyDisk(fs, path))) others.push(path);
+    else
+      warn(`${path} is empty, and is taken for a new disk. If its drive is not mounted, mount it`);
   }
+  if (others.length > 0) throw notDisks(others, mayDeclareLost);
   const ownerId = record?.diskOwnerId ?? record?.id;
   return await disksInUse(fs, [...named, join(directory, 'blocks')], ownerId);
 }

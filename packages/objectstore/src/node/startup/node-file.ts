@@ -8,7 +8,7 @@ import { isUnreadable } from '../../db/salvage/damaged-files.js';
 import { Mirror, type MirrorOptions } from '../../mirror/mirror.js';
 import type { Identity } from '../../mirror/startup-decision.js';
 import type { Root } from '../../mirror/trees.js';
-import { isStoreError, StoreError } from '../../model/errors.js';
+import { isStoreError, problemOf, StoreError, withNextStep } from '../../model/errors.js';
 import {
   CLUSTER_SCHEMA,
   NODE_SCHEMA,
@@ -61,6 +61,8 @@ export type DirectoryOptions = Omit<MirrorOptions, 'identify' | 'isForced'> & {
 export class NodeDirectory {
   readonly path: string;
   readonly mirror: Mirror;
+  /** With `mayBeBroken`: what is wrong with a `node.json` that counts as missing. */
+  damage: string | undefined;
   readonly #fs: StoreFileSystem;
   #record: NodeRecord | undefined;
   #version = 1;
@@ -81,9 +83,9 @@ export class NodeDirectory {
     const { fileSystem: fs, root: path, copies } = mirror;
     try {
       const stored = await readRecord(fs, path, mayBeBroken).catch((error) => {
-        if (mayBeBroken && (isStoreError(error, 'Corrupt') || isUnreadable(error)))
-          return undefined;
-        throw error;
+        if (!mayBeBroken || !(isStoreError(error, 'Corrupt') || isUnreadable(error))) throw error;
+        directory.damage = problemOf(error);
+        return undefined;
       });
       directory.#record = stored?.record;
       directory.#version = stored?.version ?? (copies.stamp === undefined ? 1 : CHECKED_VERSION);
@@ -238,7 +240,7 @@ async function readRecord(
 
 function parseRecord(path: string, text: string): Stored {
   const corrupt = (why: string): StoreError =>
-    new StoreError('Corrupt', `${path} is unreadable: ${why}. ${RESTORE_ADVICE}`);
+    withNextStep('Corrupt', `${path} is unreadable: ${why}`, RESTORE_ADVICE);
   let content: { formatVersion?: unknown; checksum?: unknown } | null;
   try {
     content = JSON.parse(text.replace(/^\uFEFF/, ''));

@@ -78,7 +78,10 @@ export interface DiskReport {
   readonly usedBytes: number;
   /** Why the disk cannot be used, for people. */
   readonly failure?: string;
-  /** The parts of `failure`. Earlier releases do not send them. */
+  /**
+   * The parts of `failure`. A read-only disk has no `failure`, and has these parts if the node's
+   * user may not use its files. Earlier releases do not send them.
+   */
   readonly failureParts?: {
     /** What is wrong with the disk, for people. */
     readonly problem: string;

@@ -18,6 +18,7 @@ import { isMissed } from '../review/audits.js';
 import { plannedSetOf } from '../review/encodings.js';
 import { type CodedGroup, groupOf } from '../state/coded-groups.js';
 import type { ContainerRow } from '../state/rows.js';
+import { adviceOnLoss } from './disk-findings.js';
 
 /** The coded containers, apart from missing ones that no key needs. */
 export function codedGroups({ sets }: Cluster): Readonly<CodedGroup>[] {
@@ -94,7 +95,7 @@ export function codingFindings(cluster: Cluster): Finding[] {
     const containers = counted(corrupt, 'container');
     const what = `Too few shards of ${containers} are intact, so objects may be lost`;
     const first = 'Start the nodes that are down, with their disks';
-    const steps = `${first}. ${REPAIR_KEYS}. ${END_OF_LOSS}`;
+    const steps = adviceOnLoss(cluster, `${first}. ${REPAIR_KEYS}. ${END_OF_LOSS}`);
     findings.push(finding('ShardsCorrupt', { containers: corrupt }, what, steps));
   }
   const degraded = lacking.filter(({ isCorrupt }) => !isCorrupt);

@@ -56,6 +56,24 @@ test('each state of the data has its finding', () => {
   ]);
 });
 
+test('files that the node may not use get advice on their owner, and none to repair', () => {
+  const failureParts = { problem: 'EACCES', next: 'Run chown' };
+  const denied = { ...CORRUPT, ...withDisks({ state: 'read-only', failureParts }) };
+  const adviceOf = (scene: Scene) => {
+    findingsOf(scene);
+    const { findings } = statusOf(scene.view);
+    const wanted = findings.filter(({ code }) => /Corrupt|ReadOnly/.test(`${code}`));
+    return wanted.map(({ code, next }) => `${code}: ${next?.split(' ', 2).join(' ')}`).sort();
+  };
+  assertDecisions(adviceOf, [
+    [['ReplicasCorrupt: First bring'], [CORRUPT, CORRUPT, CORRUPT]],
+    [
+      ['DiskReadOnly: Run chown.', 'ReplicasCorrupt: First correct'],
+      [denied, CORRUPT, CORRUPT],
+    ],
+  ]);
+});
+
 test('a cluster that cannot give what its settings ask for says what it lacks', () => {
   const zoned = (zone: string) => ({ row: { zone } });
   const single = (policy: 'replicas' | 'rs-2-1' | 'rs-4-1', isFrozen = false) => ({

@@ -23,6 +23,12 @@ export function diskFindings(
     return [emptyingFinding(cluster, address, disk)];
   }
   if (failure) return [failureFinding(cluster, address, disk, margin)];
+  const denial = denialOf(disk);
+  if (denial !== undefined) {
+    const what = `${name} gets no new data, and its reads may fail: ${denial.problem}`;
+    const next = `${denial.next}. The disk is then used again by itself`;
+    return [finding('DiskReadOnly', fields, what, next)];
+  }
   if (state === 'read-only') {
     const what = `${name} is read-only: it serves reads, and gets no new data`;
     return [finding('DiskReadOnly', fields, what, readOnlyAdvice(cluster, fields, margin))];
@@ -30,6 +36,18 @@ export function diskFindings(
   if (state !== 'slow') return [];
   const next = 'If this lasts, check the health, the cable and the load of that drive';
   return [finding('DiskSlow', fields, `${name} is slow, and is used last`, next)];
+}
+
+const denialOf = ({ state, failureParts }: DiskReport) =>
+  state === 'read-only' ? failureParts : undefined;
+
+/** Files that the node may not read look corrupt, so `usual` could be advice to give them up. */
+export function adviceOnLoss({ nodes }: Cluster, usual: string): string {
+  if (![...nodes.values()].some(({ disks }) => disks.some(denialOf))) return usual;
+  return (
+    "First correct the owner of the files that the node's user may not use, and repeat `status`. " +
+    'Those files may be intact'
+  );
 }
 
 const MAX_NAMED_DISKS = 4;

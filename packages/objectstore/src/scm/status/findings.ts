@@ -18,7 +18,7 @@ import { ownerIdOf } from '../review/holders.js';
 import { isDeletable } from '../review/tombstones.js';
 import { isInService, isLive, MAX_REPLICAS, majorityOf, type NodeState } from '../state/state.js';
 import { codingFindings } from './coding-status.js';
-import { diskFindings, fullFindings, isTooFullForCode } from './disk-findings.js';
+import { adviceOnLoss, diskFindings, fullFindings, isTooFullForCode } from './disk-findings.js';
 import { spaceFindings } from './space-findings.js';
 
 /**
@@ -68,7 +68,7 @@ function lossFindings(cluster: Cluster, lacksSpace: boolean): Finding[] {
   if (lostBlocks > 0) {
     const what = `No running node has ${counted(lostBlocks, 'block')} of stored objects`;
     const first = 'Start the nodes that are down, with their current directories and disks';
-    const next = `${first}. ${REPAIR_KEYS}`;
+    const next = adviceOnLoss(cluster, `${first}. ${REPAIR_KEYS}`);
     findings.push(finding('BlocksLost', { blocks: lostBlocks }, what, next));
   }
   const replicated = [...cluster.sets.lacking].filter(({ row }) => row.layout === undefined);
@@ -77,7 +77,7 @@ function lossFindings(cluster: Cluster, lacksSpace: boolean): Finding[] {
     const which = counted(corrupt, 'container');
     const what = `Every replica of ${which} is corrupt, so objects may be lost`;
     const first = 'First bring back any node or disk that is away, which may have an intact one';
-    const next = `${first}. ${REPAIR_KEYS}. ${END_OF_LOSS}`;
+    const next = adviceOnLoss(cluster, `${first}. ${REPAIR_KEYS}. ${END_OF_LOSS}`);
     findings.push(finding('ReplicasCorrupt', { containers: corrupt }, what, next));
   }
   const lacking = replicated.length - corrupt;
