@@ -24,7 +24,7 @@ export interface RequestHandler {
   serve(request: IncomingMessage, response: ServerResponse): Promise<void>;
 }
 
-const MAX_CONNECTIONS = 256;
+const MAX_CONNECTIONS = 1024;
 const IDLE_TIMEOUT_MS = 120_000;
 /** An upload may take any time, as long as it makes progress. */
 const TIMEOUTS = { requestTimeout: 0, headersTimeout: 30_000, keepAliveTimeout: 30_000 };

@@ -58,3 +58,12 @@ test('a name that is a file and a folder is reported once', async () => {
     '"x" is in here',
   ]);
 });
+
+test('large archives share their memory and give it back, and a small one needs none', async () => {
+  const entries = (count: number) => Array.from({ length: count }, (_, n) => entry(`file-${n}`));
+  const memory = { freeBytes: 1_000_000 };
+  await buffer(zipOf(entries(1000), 'top/', memory));
+  await assert.rejects(buffer(zipOf(entries(5000), 'top/', memory)), /Other large archives/);
+  assert.equal(memory.freeBytes, 1_000_000);
+  await buffer(zipOf(entries(100), 'top/', { freeBytes: 0 }));
+});

@@ -1,12 +1,15 @@
 /** Streams objects as a ZIP file, without compression. Only its directory is held in memory. */
 import { setImmediate } from 'node:timers/promises';
 import { makeZip } from 'client-zip';
+import { ConsoleError } from '../errors.js';
 import { folded, NameClashes } from './name-clashes.js';
 import type { ArchiveEntry } from './source.js';
 
 /** What the directory may take, and about what it takes for each entry besides its name. */
 const MAX_DIRECTORY_BYTES = 128 * 1024 * 1024;
 const ENTRY_BYTES = 512;
+/** A directory up to this size takes nothing from the memory that archives share. */
+const SMALL_DIRECTORY_BYTES = 256 * 1024;
 const MAX_NAMED_PROBLEMS = 1000;
 const CHUNK_BYTES = 32 * 1024;
 const REPORT = 'KONTIKI-LEFT-OUT.txt';
@@ -22,6 +25,7 @@ type Input = { name: string; lastModified?: Date } & (
 async function* inputsOf(
   entries: AsyncIterable<ArchiveEntry>,
   prefix: string,
+  hold: (bytes: number) => void,
 ): AsyncGenerator<Input> {
   const lines: string[] = [];
   let problems = 0;
@@ -50,6 +54,7 @@ async function* inputsOf(
     const clash = clashes.add(name);
     if (clash !== undefined && problems++ < MAX_NAMED_PROBLEMS) lines.push(clash);
     heldBytes += ENTRY_BYTES + Buffer.byteLength(name);
+    hold(heldBytes + clashes.heldBytes);
     const lastModified = new Date(entry.modifiedMs);
     const reader = isFolder ? undefined : entry.content.read()[Symbol.asyncIterator]();
     try {
@@ -89,10 +94,24 @@ function zip64EndOf(end: Buffer, count: number): Buffer {
 export async function* zipOf(
   entries: AsyncIterable<ArchiveEntry>,
   prefix: string,
+  memory = { freeBytes: Number.POSITIVE_INFINITY },
 ): AsyncGenerator<Uint8Array> {
   let count = 0;
+  let takenBytes = 0;
+  const hold = (bytes: number): void => {
+    const more = Math.max(0, bytes - SMALL_DIRECTORY_BYTES) - takenBytes;
+    if (more > memory.freeBytes) {
+      const problem = 'Other large archives take the memory for this one';
+      throw new ConsoleError(
+        'TooManyRequests',
+        `${problem}. Try again later, or use an S3 client.`,
+      );
+    }
+    memory.freeBytes -= more;
+    takenBytes += more;
+  };
   async function* counted(): AsyncGenerator<Input> {
-    for await (const input of inputsOf(entries, prefix)) {
+    for await (const input of inputsOf(entries, prefix, hold)) {
       count++;
       yield input;
     }
@@ -112,7 +131,7 @@ export async function* zipOf(
       heldBytes += chunk.length;
     }
   } finally {
-    await inputs.return(undefined);
+    await inputs.return(undefined).finally(() => hold(0));
   }
   const end = Buffer.from(held.pop() ?? []);
   if (count >= 0xffff && end.readUInt32LE(16) < 0xffffffff) held.push(zip64EndOf(end, count));

@@ -3,13 +3,14 @@ import * as v from 'valibot';
 import type { Preview } from '../api/objects.js';
 import { type Call, name, prefix } from '../server/call.js';
 import { attachmentOf, previewKindOf, sendAttachment, sendPreview } from './content.js';
-import { FairShares } from './fair-shares.js';
 import { object } from './object-routes.js';
 import { offered, type StoreSession } from './session.js';
 import type { StoreSource } from './source.js';
 import { endedLink, type Scope, Tickets } from './tickets.js';
 
 const MAX_SHARE_SECONDS = 7 * 86_400;
+/** For the directories of all archives together. */
+const ARCHIVE_MEMORY_BYTES = 1024 ** 3;
 
 const UPLOAD = { bucket: name, key: name, replace: v.optional(v.picklist(['true', 'false'])) };
 const OBJECT = v.strictObject(object);
@@ -31,14 +32,14 @@ export function isDirect({ request, connection }: Call, baseUrl: string): boolea
   return isOwnPort && (connection.forwardedFor ?? connection.forwardedProto) === undefined;
 }
 
-/** Uploads and downloads. A preparation fails for what a download would, so a page can say it. */
+/**
+ * Uploads and downloads, whose turns the store decides. A preparation fails for what a download
+ * would, so a page can say it.
+ */
 export class Transfers {
   readonly #store: StoreSource;
   readonly #tickets: Tickets;
-  readonly #transfers = new FairShares('transfers', { total: 64, perUser: 8 });
-  readonly #archives = new FairShares('archives', { total: 8, perUser: 2 });
-  /** Anybody may hold a shared link, so its downloads do not take the places of its user. */
-  readonly #shared = new FairShares('shared downloads', { total: 64, perUser: 32 });
+  readonly #archiveMemory = { freeBytes: ARCHIVE_MEMORY_BYTES };
 
   constructor(store: StoreSource) {
     this.#store = store;
@@ -50,32 +51,27 @@ export class Transfers {
     const account = await session.account(call.connection);
     const contentType = call.request.headers['content-type'];
     const request = { bucket, key, contentType, body: call.body, replace: replace === 'true' };
-    await this.#transfers.run(account.user, () => account.upload(request, call.signal));
+    await account.upload(request, call.signal);
   }
 
   async prepareDownload(call: Call, session: StoreSession): Promise<{ url: string }> {
     const object = await call.json(OBJECT);
     const account = await session.account(call.connection);
-    await this.#transfers.run(account.user, () => account.download(object, call.signal));
+    await account.download(object, call.signal);
     return await this.#tickets.issue(session, account, { kind: 'download', object });
   }
 
   async prepareArchive(call: Call, session: StoreSession): Promise<{ url: string }> {
     const selection = await call.json(SELECTION);
     const account = await session.account(call.connection);
-    await this.#archives.run(account.user, () =>
-      offered(account.openArchive?.(selection, call.signal)),
-    );
+    await offered(account.openArchive?.(selection, call.signal));
     return await this.#tickets.issue(session, account, { kind: 'archive', selection });
   }
 
   async preparePreview(call: Call, session: StoreSession): Promise<Preview> {
     const object = await call.json(OBJECT);
     const account = await session.account(call.connection);
-    const kind = previewKindOf(
-      object.key,
-      await this.#transfers.run(account.user, () => account.download(object, call.signal)),
-    );
+    const kind = previewKindOf(object.key, await account.download(object, call.signal));
     return {
       kind,
       ...(kind && (await this.#tickets.issue(session, account, { kind: 'preview', object }))),
@@ -105,22 +101,20 @@ export class Transfers {
     if (scope.kind !== 'archive') {
       const content = await account.download(scope.object, call.signal);
       const send = scope.kind === 'preview' ? sendPreview : sendAttachment;
-      return await this.#transfers.run(account.user, () => send(call, scope.object.key, content));
+      return await send(call, scope.object.key, content);
     }
     const { bucket, prefix, names } = scope.selection;
     const { zipOf } = await import('./archive.js');
     const entries = await offered(account.openArchive?.(scope.selection, call.signal));
-    await this.#archives.run(account.user, () => {
-      const path = `${bucket}/${prefix}${names.length === 1 ? names[0] : ''}`;
-      call.response.writeHead(200, attachmentOf(`${path.replace(/\/$/, '')}.zip`));
-      return pipeline(zipOf(entries, prefix), call.response);
-    });
+    const path = `${bucket}/${prefix}${names.length === 1 ? names[0] : ''}`;
+    call.response.writeHead(200, attachmentOf(`${path.replace(/\/$/, '')}.zip`));
+    await pipeline(zipOf(entries, prefix, this.#archiveMemory), call.response);
   }
 
   async sendShared(call: Call): Promise<void> {
     const [account, scope] = await this.#tickets.redeem(call);
     if (scope.kind !== 'share') throw endedLink();
     const content = await account.download(scope.object, call.signal);
-    await this.#shared.run(account.user, () => sendAttachment(call, scope.object.key, content));
+    await sendAttachment(call, scope.object.key, content);
   }
 }

@@ -5,6 +5,7 @@ import { RECHECK_MS } from '../client/access/held-rights.js';
 import { createSession, type Session } from '../client/access/sessions.js';
 import { ClusterAdmin } from '../client/admin/admin.js';
 import type { ClusterClient } from '../client/cluster-client.js';
+import type { TransferQueue } from '../client/data/data-access.js';
 import type { EffectiveKey } from '../model/access/identities.js';
 import { isUnlimited } from '../model/access/rights.js';
 import { StoreError } from '../model/errors.js';
@@ -38,6 +39,8 @@ export interface Gateway {
   readonly autoEncrypt: boolean | undefined;
   /** The address of the node itself. */
   readonly node?: string | undefined;
+  /** Without it, transfers wait for nothing. */
+  readonly queue?: TransferQueue | undefined;
 }
 
 interface Login {
@@ -82,7 +85,8 @@ async function delegate(
 }
 
 /** Reads the access key again in each interval (S3-67a). */
-function currentContent({ cluster, key, client }: Login, first: Content): () => Promise<Content> {
+function currentContent(login: Login, first: Content): () => Promise<Content> {
+  const { cluster, key, client, gateway } = login;
   const { clock } = cluster.runtime;
   let latest = { content: first, atMs: clock.nowMs() };
   return async () => {
@@ -92,7 +96,7 @@ function currentContent({ cluster, key, client }: Login, first: Content): () => 
       throw new StoreError('NoSuchAccessKey', `the access key ${key.id} has ended: use another`);
     }
     latest = {
-      content: new Content(cluster, new Authorizer(cluster, present, client)),
+      content: new Content(cluster, new Authorizer(cluster, present, client), gateway),
       atMs: clock.nowMs(),
     };
     return latest.content;
@@ -104,7 +108,7 @@ export function accountOf(login: Login): StoreAccount {
   const { om } = cluster;
   const access = new Authorizer(cluster, key, client);
   const objects = new Objects(cluster, access);
-  const content = new Content(cluster, access, gateway.autoEncrypt);
+  const content = new Content(cluster, access, gateway);
   const folders = new Folders(cluster, access);
   const settings = new Settings(cluster, access);
   const admin = new ClusterAdmin(cluster);

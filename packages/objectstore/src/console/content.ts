@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import type { ObjectContent, ObjectName, UploadRequest } from 'kontiki-console';
 import type { HeldRights } from '../client/access/held-rights.js';
 import type { ClusterClient } from '../client/cluster-client.js';
+import type { TransferQueue, WriteDataOptions } from '../client/data/data-access.js';
 import { dataKeyOf, encrypt, newStoreCipher, readContent } from '../client/data/encryption.js';
 import { attributesOf } from '../client/keys/put.js';
 import { forVersion } from '../model/access/actions.js';
@@ -10,21 +11,30 @@ import { s3NameOf } from '../model/access/decide.js';
 import { decideCarriedTags, ownershipOf } from '../model/access/rights.js';
 import { fromErrorRecord, StoreError } from '../model/errors.js';
 import type { KeyAttributes } from '../model/namespace.js';
+import { storedSizeOf } from '../model/segments.js';
 import type { Conditions } from '../rpc/api/om-api.js';
+import type { Gateway } from './account.js';
 import type { Authorizer, Found } from './authorizer.js';
 import { missing } from './errors.js';
 
 type Cluster = Pick<ClusterClient, 'om' | 'data' | 'runtime'>;
 
+const NO_QUEUE: TransferQueue = {
+  upload: (body, { signal }, write) => write(body, { signal }),
+  download: (start, end, read) => read(start, end),
+};
+
 export class Content {
   readonly #cluster: Cluster;
   readonly #access: Authorizer;
   readonly #encryptsAll: boolean;
+  readonly #queue: TransferQueue;
 
-  constructor(cluster: Cluster, access: Authorizer, encryptsAll = false) {
+  constructor(cluster: Cluster, access: Authorizer, { autoEncrypt = false, queue }: Gateway) {
     this.#cluster = cluster;
     this.#access = access;
-    this.#encryptsAll = encryptsAll;
+    this.#encryptsAll = autoEncrypt;
+    this.#queue = queue ?? NO_QUEUE;
   }
 
   async upload(request: UploadRequest, signal: AbortSignal): Promise<void> {
@@ -54,11 +64,10 @@ export class Content {
     if (object === undefined) throw missing(name);
     const { size, modifiedMs, headers } = object;
     const dataKey = dataKeyOf(object);
+    const read = (start: number, end: number): AsyncIterable<Uint8Array> =>
+      readContent(this.#cluster.data, object, dataKey, { start, end, signal });
     const readRange = (start: number, end: number): AsyncIterable<Uint8Array> =>
-      rights.guard(
-        this.#access.key,
-        readContent(this.#cluster.data, object, dataKey, { start, end, signal }),
-      );
+      rights.guard(this.#access.key, this.#queue.download(start, end, read));
     return {
       size,
       modifiedMs,
@@ -146,23 +155,26 @@ export class Content {
     { bucket, ref, rights }: Found & { readonly rights: HeldRights },
     version: { key: string; attributes: KeyAttributes; conditions?: Conditions },
     body: AsyncIterable<Uint8Array>,
-    signal?: AbortSignal,
+    signal = new AbortController().signal,
   ): Promise<void> {
     const { om, data: blocks, runtime } = this.#cluster;
     if (this.#encryptsAll) await om.call('prepareEncryption', {});
     const made =
       this.#encryptsAll || bucket.isEncrypted ? newStoreCipher(runtime.random) : undefined;
     const md5 = createHash('md5');
-    async function* hashed(): AsyncGenerator<Uint8Array> {
-      for await (const chunk of body) {
+    async function* hashed(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+      for await (const chunk of source) {
         md5.update(chunk);
         yield chunk;
       }
     }
-    const data = await blocks.write(
-      made ? encrypt(hashed(), { ...made, partNumber: 0 }, runtime.random) : hashed(),
-      { signal, redundancy: bucket.redundancy },
-    );
+    const write = (source: AsyncIterable<Uint8Array>, how: WriteDataOptions) =>
+      blocks.write(
+        made ? encrypt(hashed(source), { ...made, partNumber: 0 }, runtime.random) : hashed(source),
+        { ...how, redundancy: bucket.redundancy },
+      );
+    const storedBytesOf = made ? storedSizeOf : (bytes: number): number => bytes;
+    const data = await this.#queue.upload(body, { signal, storedBytesOf }, write);
     const { owner } = ownershipOf(bucket, this.#access.key);
     try {
       await rights.confirm(this.#access.key);

@@ -2,13 +2,14 @@
 
 import type { Logger, MetricRegistries, Runtime } from 'kontiki';
 import { MessagePool } from 'kontiki/internal';
-import type { DataAccess } from '../client/data/data-access.js';
+import type { DataAccess, TransferQueue } from '../client/data/data-access.js';
 import type { Audit } from '../model/audit.js';
 import type { OmKeys } from '../rpc/api/protection-api.js';
 import type { ServiceClient } from '../rpc/control/service.js';
 import { HashQueue } from './body/hash-queue.js';
 import { Md5Lanes } from './body/md5-lanes.js';
 import { Spool, type SpoolOptions } from './body/spool.js';
+import { transferQueueOf } from './body/transfer-queue.js';
 import type { Services } from './call.js';
 import { CommitGroups } from './commit-groups.js';
 import { GatewayMeter } from './gateway-meter.js';
@@ -94,6 +95,8 @@ export interface S3GatewayOptions {
 export interface S3Gateway {
   readonly port: number;
   readonly member: GatewayMember;
+  /** For the transfers of the node's console. */
+  readonly queue: TransferQueue;
   /** New connections get this certificate. If it is unusable, this throws and the old one stays. */
   updateTls(tls: S3Tls): void;
   /** Stops listening, lets requests in flight finish for `closeGraceMs`, and then breaks them. */
@@ -174,6 +177,20 @@ function memberOf(server: Listener, limits: Limits, meter: GatewayMeter): Gatewa
   };
 }
 
+/** The same queue as a gateway's, for the console of a node that has no gateway. */
+export function startTransferQueue(
+  options: Pick<S3GatewayOptions, 'spool' | 'settings' | 'runtime'>,
+) {
+  const { runtime } = options;
+  const settings = { ...DEFAULT_S3_SETTINGS, ...options.settings };
+  const limits = new Limits(settings.queueTimeoutMs, runtime.timers);
+  const spool = new Spool(options.spool, settings.maxSpoolBytes, runtime.random);
+  const transfers = new Tally().count('transfers', settings.maxTransfers);
+  const own = { transfers, spool, settings, runtime, intakeMemory: { bytes: 0 } };
+  const queue = transferQueueOf({ ...sharedResourcesOf(settings, limits, runtime), ...own });
+  return { queue, close: () => spool.close() };
+}
+
 export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gateway> {
   const { om, data, host, tls, metrics, runtime, logger } = options;
   const settings = { ...DEFAULT_S3_SETTINGS, ...options.settings };
@@ -236,6 +253,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   return {
     port: server.port,
     member: memberOf(server, limits, meter),
+    queue: transferQueueOf(services),
     updateTls: (renewed) => server.updateTls(renewed),
     close() {
       closed ??= close();

@@ -27,6 +27,31 @@ export interface ReadDataOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/**
+ * The places and queues of a node's transfers. A fast client streams while a place is free. Any
+ * other takes its turn for each piece, and holds no place while the node waits for it.
+ */
+export interface TransferQueue {
+  /** Calls `write` once. `storedBytesOf` says how much `write` stores for so many of its bytes. */
+  upload(
+    body: AsyncIterable<Uint8Array>,
+    how: { readonly signal: AbortSignal; storedBytesOf(bytes: number): number },
+    write: (source: AsyncIterable<Uint8Array>, options: WriteDataOptions) => Promise<WrittenData>,
+  ): Promise<WrittenData>;
+  /** The bytes from `start` to `end`, which is exclusive. */
+  download(
+    start: number,
+    end: number,
+    read: (start: number, end: number) => AsyncIterable<Uint8Array>,
+  ): AsyncIterable<Uint8Array>;
+}
+
+/** Reads many small blocks with few reads of files, if they are neighbours on this node's disks. */
+export interface SmallReads {
+  /** The verified bytes of each block, or undefined for a block that only `read` can fetch. */
+  readSmall(blocks: readonly BlockRef[], signal: AbortSignal): Promise<(Uint8Array | undefined)[]>;
+}
+
 /** The bytes of keys, without their names. It moves on from failed pipelines and replicas. */
 export interface DataAccess {
   /**

@@ -1,6 +1,7 @@
 import type { Logger } from 'kontiki';
 import type { Connection, RunningConsole, StoreSource } from 'kontiki-console';
 import type { ClusterClient } from '../../client/cluster-client.js';
+import type { TransferQueue } from '../../client/data/data-access.js';
 import { type AuditNotes, auditEventOf } from '../../console/audit.js';
 import type { Presign } from '../../console/index.js';
 import { type Audit, type AuditEvent, jsonLine, kindOf } from '../../model/audit.js';
@@ -20,6 +21,8 @@ export interface ConsoleEnvironment {
   /** Those of the S3 gateway, so that a policy sees the same client in both. */
   readonly trustedProxies?: readonly string[] | undefined;
   readonly autoEncrypt?: boolean | undefined;
+  /** Absent in the demo, whose console belongs to no node. */
+  readonly queue?: TransferQueue | undefined;
   /** The address of the node itself. */
   readonly node?: string | undefined;
   readonly audit?: Audit | undefined;
@@ -46,8 +49,10 @@ function logChange(logger: Logger, event: AuditEvent): void {
 /** Until the first request, only the console's listener is loaded. */
 export async function startConsole(
   { s3Url, tls: https, ...options }: ConsoleOptions,
-  { client, logger, s3EndpointFor, trustedProxies, autoEncrypt, node, audit }: ConsoleEnvironment,
+  environment: ConsoleEnvironment,
 ): Promise<RunningConsole> {
+  const { client, logger, s3EndpointFor, trustedProxies, audit } = environment;
+  const { autoEncrypt, node, queue } = environment;
   const endpointFor = s3Url === undefined ? s3EndpointFor : () => s3Url;
   const presign: Presign | undefined =
     endpointFor &&
@@ -60,7 +65,12 @@ export async function startConsole(
       }));
   const proxies = parseProxies(trustedProxies);
   const load = async () =>
-    (await import('../../console/index.js')).storeSourceOf(client, { presign, autoEncrypt, node });
+    (await import('../../console/index.js')).storeSourceOf(client, {
+      presign,
+      autoEncrypt,
+      node,
+      queue,
+    });
   const notes = new WeakMap<Connection, AuditNotes>();
   const clientFor = (from: Connection) => {
     if (!notes.has(from)) notes.set(from, {});

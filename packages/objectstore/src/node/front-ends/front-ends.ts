@@ -4,6 +4,7 @@ import type { ClusterClient } from '../../client/cluster-client.js';
 import { checkStop } from '../../client/status/stop-check.js';
 import { formatAddress, parseAddress } from '../../model/address.js';
 import type { NodeRef } from '../../model/blocks.js';
+import { s3SettingsOf, startTransferQueue } from '../../s3/index.js';
 import {
   type GatewayEnvironment,
   type NodeGateway,
@@ -64,11 +65,18 @@ function stopGateOf(client: ClusterClient, { id, address }: NodeRef): () => Prom
   };
 }
 
+function ownQueueOf({ options, directory, runtime, resources }: FrontEndEnvironment) {
+  const settings = s3SettingsOf(options.s3?.settings);
+  const own = startTransferQueue({ spool: directory.mirror.scratch, settings, runtime });
+  return resources.add("the console's transfers", own).queue;
+}
+
 /** Starts the web console, if it is wanted. */
 export async function startWebConsole(
-  { options, record, client, logger, resources, audit }: FrontEndEnvironment,
+  environment: FrontEndEnvironment,
   { s3 }: FrontEnds,
 ): Promise<RunningConsole | undefined> {
+  const { options, record, client, logger, resources, audit } = environment;
   if (options.console === undefined) return undefined;
   const { port = parseAddress(record.address).port + CONSOLE_PORT_OFFSET } = options.console;
   const isEverywhere = options.s3?.host === '0.0.0.0' || options.s3?.host === '::';
@@ -85,6 +93,7 @@ export async function startWebConsole(
       client,
       logger,
       s3EndpointFor,
+      queue: s3?.queue ?? ownQueueOf(environment),
       node: record.address,
       audit: audit?.record,
       trustedProxies: options.s3?.trustedProxies,

@@ -1,6 +1,7 @@
 /** The S3 gateway of a node: on the main thread, and on more threads when that is busy. */
 import { LOG_LEVELS, type MetricRegistries, type TlsOptions } from 'kontiki';
 import { unlessAborted } from 'kontiki/internal';
+import type { TransferQueue } from '../../client/data/data-access.js';
 import { transferSettingsOf } from '../../client/settings.js';
 import { messageOf } from '../../model/errors.js';
 import { withTicketKeys } from '../../s3/http/ticket-keys.js';
@@ -18,6 +19,8 @@ export interface GatewayEnvironment extends RoleEnvironment {
 
 export interface NodeGateway {
   readonly port: number;
+  /** That of the main thread's gateway, for the console. */
+  readonly queue: TransferQueue;
   /** New connections get this certificate. If it is unusable, this throws and the old one stays. */
   updateTls(tls: S3Tls): void;
   /** For the connections of its threads to other nodes. */
@@ -51,6 +54,7 @@ export async function startNodeGateway(
   if (pool !== undefined) await unlessAborted(pool.start(gateway.member), signal);
   return {
     port: gateway.port,
+    queue: gateway.queue,
     updateTls(renewed) {
       const https = withTicketKeys(renewed, environment.runtime);
       gateway.updateTls(https);

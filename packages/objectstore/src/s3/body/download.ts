@@ -29,12 +29,12 @@ interface Pace {
 const STREAM_PACE: Pace = { sliceBytes: 1024 * 1024, patienceMs: 1000 };
 const RANGE_PATIENCE_MS = 50;
 const SLICE_BYTES = 16 * 1024;
-const MIN_RANGE_BYTES = 64 * 1024;
+export const MIN_RANGE_BYTES = 64 * 1024;
 const MAX_RANGE_BYTES = 512 * 1024;
 /** After this many whole ranges without a stall, a client may have a stream again. */
-const FAST_RANGES = 32;
+export const FAST_RANGES = 32;
 /** A client for which one write has waited this long is slow, until it earns a stream again. */
-const SLOW_MS = 200;
+export const SLOW_MS = 200;
 
 export async function sendContent(call: Call, download: Download): Promise<void> {
   const { exchange, services } = call;

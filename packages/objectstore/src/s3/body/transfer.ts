@@ -16,7 +16,7 @@ import { announcedAlgorithm, checksumOf, SDK_ALGORITHM } from './checksums.js';
 import { type DigestName, type Digests, digestsOf } from './digests.js';
 import type { Source } from './flow.js';
 import { BodyHashes } from './hashing.js';
-import { Intake } from './intake.js';
+import { Intake, type IntakeServices } from './intake.js';
 import type { Md5Job } from './md5-lanes.js';
 import { type Payload, RequestPayload } from './payload.js';
 import { readAll, WHOLE_BODY_BYTES, WholeBody } from './whole-body.js';
@@ -180,13 +180,18 @@ function slabBytesOf({ transfers }: Services, { expectedBytes = 0 }: WriteDataOp
     : SLAB_BYTES;
 }
 
+export interface LargeUpload {
+  readonly services: IntakeServices & Pick<Services, 'transfers' | 'bursts' | 'copies'>;
+  readonly exchange: Pick<Call['exchange'], 'signal' | 'pauseBody'>;
+}
+
 /**
  * A fast client streams, if a transfer is free. Any other body is gathered, and handed on in bursts
  * of one block each, so that the hash, the cipher and the writer hold nothing between two bursts.
  */
-async function writeLarge(
-  { services, exchange }: Call,
-  payload: Payload,
+export async function writeLarge(
+  { services, exchange }: LargeUpload,
+  payload: Source & Pick<Payload, 'isStored' | 'length'>,
   storedBytesOf: (bytes: number) => number,
   write: (source: Source, options: WriteDataOptions) => Promise<WrittenData>,
 ): Promise<WrittenData> {
