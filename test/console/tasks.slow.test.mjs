@@ -1,7 +1,7 @@
 /** The web console in Chromium: whole tasks of someone who owns one server. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
@@ -257,4 +257,26 @@ test('a bucket gets CORS rules, events and tags', options, async (t) => {
   await see('No webhook hears');
   await assert.rejects(s3.getBucketCors({ Bucket }), { name: 'NoSuchCORSConfiguration' });
   assert.deepEqual(problems, []);
+});
+
+test('the pages say up to when the copy at a second site is complete', options, async (t) => {
+  let url;
+  const { page, see, inspect, store, go } = await start(t, (folder) => {
+    url = mkdtempSync(`${folder}/copy-`);
+    return {};
+  });
+  await see('objects exist only here');
+  const { site } = store.client.admin;
+  await site.set({ url, key: randomBytes(32).toString('base64'), except: [Bucket] });
+  await site.sync();
+  await see(/^complete up to .*\d.*, without files$/);
+  assert.equal(await page.getByText('objects exist only here').count(), 0);
+  renameSync(url, `${url}.away`);
+  await assert.rejects(site.sync(), /there is no copy/);
+  await see(/^the last round has failed; complete up to /);
+  await inspect('overview-with-copy');
+  await go('operations');
+  await see('Copy complete up to');
+  await see(`${url}; without files; the last round has failed`);
+  await inspect('operations-with-copy');
 });

@@ -16,6 +16,7 @@ export type { NodeScrub, ScrubOptions, ScrubReport } from './client/admin/scrub.
 export {
   type FollowSiteOptions,
   type PromoteOptions,
+  type DeclaredSite,
   type SetSiteOptions,
   SiteCopy,
   type SyncSiteOptions,

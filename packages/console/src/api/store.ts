@@ -171,6 +171,8 @@ export interface StoreStatus {
     readonly failure: string | null;
     /** When the files of the copy were last verified. */
     readonly verifiedMs: number | null;
+    /** The buckets that the copy leaves out. */
+    readonly except: readonly string[];
   };
   readonly webhooks?: readonly WebhookStatus[];
   readonly tasks?: readonly TaskStatus[];

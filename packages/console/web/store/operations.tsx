@@ -58,9 +58,10 @@ function balancerNote({ state, moves, movingBytes, spreadPercent }: BalancerStat
 }
 
 function SiteStat({ site }: { site: NonNullable<StoreReport['site']> }) {
-  const { role, url, completeMs, leftBytes, failure, verifiedMs } = site;
+  const { role, url, completeMs, leftBytes, failure, verifiedMs, except } = site;
   const notes = [
     url,
+    except.length > 0 ? `without ${except.join(', ')}` : null,
     leftBytes ? `about ${bytes(leftBytes)} left` : null,
     failure === null ? null : 'the last round has failed',
     verifiedMs === null ? null : `verified ${date(verifiedMs)}`,

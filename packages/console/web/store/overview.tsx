@@ -154,7 +154,7 @@ function SecondSite({ site }: Pick<StoreReport, 'site'>) {
         objects exist only here
       </Stat>
     );
-  const { completeMs, failure } = site;
+  const { completeMs, failure, except } = site;
   return (
     <Stat
       label={label}
@@ -163,6 +163,7 @@ function SecondSite({ site }: Pick<StoreReport, 'site'>) {
     >
       {failure !== null && 'the last round has failed; '}
       {completeMs !== null && `complete up to ${date(completeMs)}`}
+      {except.length > 0 && `${completeMs === null ? '' : ', '}without ${except.join(', ')}`}
     </Stat>
   );
 }

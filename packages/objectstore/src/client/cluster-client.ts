@@ -12,7 +12,7 @@ import { LeaderClient } from '../rpc/control/leader-client.js';
 import { type BlockClientOptions, createBlockClient } from '../rpc/datanode/index.js';
 import type { OmSignIn } from '../rpc/om/sign-ins.js';
 import type { StoreRuntime } from '../rpc/transport.js';
-import type { DataAccess } from './data/data-access.js';
+import type { DataAccess, SmallReads } from './data/data-access.js';
 import { DataReader } from './data/data-reader.js';
 import { DataWriter } from './data/data-writer.js';
 import type { LocalDisks } from './data/placed-reads.js';
@@ -48,7 +48,7 @@ export class ClusterClient {
   readonly om: LeaderClient<OmApi & OmClock & OmKeys & OmDelivery & OmSignIn & OmSite & GroupApi>;
   readonly scm: LeaderClient<ScmApi & GroupApi>;
   readonly blocks: ReturnType<typeof createBlockClient>;
-  readonly data: DataAccess;
+  readonly data: DataAccess & SmallReads;
   readonly bucketDefaults: BucketDefaults;
   readonly ciphers: UploadCiphers;
   readonly #reader: DataReader;
@@ -78,6 +78,7 @@ export class ClusterClient {
       write: (source, writeOptions) => writer.write(source, writeOptions),
       discard: (data) => writer.discard(data),
       read: (blocks, readOptions) => reader.read(blocks, readOptions),
+      readSmall: (blocks, signal) => reader.readSmall(blocks, signal),
     };
     this.#followMembers(options);
   }

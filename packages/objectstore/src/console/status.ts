@@ -87,7 +87,8 @@ export async function statusOf(cluster: ClusterClient): Promise<StoreStatus> {
 
 function siteOf(site: SiteStatus): NonNullable<StoreStatus['site']> {
   const { role, url, completeMs = null, leftBytes = null, failure = null, verification } = site;
-  return { role, url, completeMs, leftBytes, failure, verifiedMs: verification?.timeMs ?? null };
+  const [verifiedMs, except] = [verification?.timeMs ?? null, site.settings.except ?? []];
+  return { role, url, completeMs, leftBytes, failure, verifiedMs, except };
 }
 
 /** What the nodes say of themselves, by id. */

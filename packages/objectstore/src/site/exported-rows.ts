@@ -8,7 +8,7 @@ import { COPIED, type Place } from '../om/state/site-tables.js';
 import { BLOCKS, KEYRING, type StoredBlock, type StoreKeyRow } from '../om/state/tables.js';
 import type { CopiedBlock, Row } from './format/contents.js';
 
-/** The first of these readers that knows a fitting place decides. */
+/** The first of these readers that knows a fitting place decides. The last has the block's row. */
 async function exportBlock(
   block: StoredBlock,
   readers: readonly Reader[],
@@ -19,7 +19,7 @@ async function exportBlock(
     const [place] = (await reader.load(COPIED, key)) ?? [];
     if (place !== undefined && place[3] >= length && isUsable(place)) return [length, place];
   }
-  const row = await readers[0]?.load(BLOCKS, key);
+  const row = await readers.at(-1)?.load(BLOCKS, key);
   return [length, Array.isArray(row) && row[2] ? 'lost' : 'lacking'];
 }
 

@@ -38,6 +38,7 @@ const settings = v.object({
   everyMs: between(1000, DAY_MS, 'from 1 second to 1 day'),
   keepMs: between(10_000, 3650 * DAY_MS, 'from 10 seconds to 3650 days'),
   isLocked: v.optional(v.boolean()),
+  except: v.optional(v.pipe(v.array(text(256)), v.maxLength(100, 'it takes 100 buckets at most'))),
   bytesPerSecond: v.optional(
     v.pipe(
       count,
@@ -61,7 +62,13 @@ const choice = v.pipe(
 );
 
 const job = v.variant('kind', [
-  v.object({ kind: v.literal('set'), access, settings, takesOver: v.boolean() }),
+  v.object({
+    kind: v.literal('set'),
+    access,
+    settings,
+    takesOver: v.boolean(),
+    isDeclared: v.optional(v.boolean()),
+  }),
   v.object({ kind: v.literal('follow'), access, choice, discards: v.boolean() }),
   v.object({ kind: v.literal('promote'), detaches: v.boolean(), isAsIs: v.boolean() }),
   v.object({ kind: v.picklist(['sync', 'handOver', 'remove']) }),

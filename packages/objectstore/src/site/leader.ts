@@ -23,6 +23,7 @@ import { upgradeNeeded } from '../rpc/api/upgrade.js';
 import type { ControlRequest } from '../rpc/control/control-protocol.js';
 import { dropLeftovers, Follower, lackingOf } from './follow/follower.js';
 import { parseJob } from './jobs.js';
+import { leaveOut } from './send/left-out.js';
 import { dropUnusedNotes } from './send/notes.js';
 import { Sender } from './send/sender.js';
 import { Scope, Session } from './session.js';
@@ -120,6 +121,7 @@ export class Leader implements SiteLeader {
         new SetUp(this.#host, this.#deps, token),
         job,
       );
+      if (configuration === undefined) return undefined;
       this.#host.signal.throwIfAborted();
       await this.#host.om.call('configureSite', configuration);
       this.#currentWork();
@@ -130,7 +132,10 @@ export class Leader implements SiteLeader {
     return result;
   }
 
-  async #decide(setUp: SetUp, job: SiteJob): Promise<readonly [Configuration, Promotion?]> {
+  async #decide(
+    setUp: SetUp,
+    job: SiteJob,
+  ): Promise<readonly [Configuration | undefined, Promotion?]> {
     if (this.#host.read((rows) => rows.get(APPLYING, ''))) {
       throw new StoreError(
         'Unavailable',
@@ -171,7 +176,9 @@ export class Leader implements SiteLeader {
     while (!signal.aborted) {
       try {
         if (!isStandby) await dropLeftovers(session);
-        if (isStandby || session.serial === undefined) await dropUnusedNotes(session);
+        if (!isStandby && session.serial !== undefined) return;
+        await leaveOut(session, []);
+        await dropUnusedNotes(session);
         return;
       } catch (error) {
         deps.logger.log('debug', `what a copy has left is not freed yet: ${messageOf(error)}`);

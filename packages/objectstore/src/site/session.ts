@@ -1,12 +1,12 @@
 /** What the work on a copy has at hand, from one command of the operator to the next. */
 import { setMaxListeners } from 'node:events';
 import type { Logger, Runtime, Timer } from 'kontiki';
-import type { DataAccess } from '../client/data/data-access.js';
+import type { DataAccess, SmallReads } from '../client/data/data-access.js';
 import { loopSize } from '../common/loop-size.js';
 import type { Task } from '../common/scheduler.js';
 import { addAbortListener, removeAbortListener } from '../common/signals.js';
 import { APPLIED } from '../db/positions.js';
-import type { Entry, Reader, Table } from '../db/types.js';
+import type { Entry, Range, Reader, Table } from '../db/types.js';
 import { StoreError, withNextStep } from '../model/errors.js';
 import { CARRIED_PREFIXES, EVERY_ROW } from '../om/site/carried.js';
 import type { SiteCommands } from '../om/site/commands.js';
@@ -19,12 +19,12 @@ import { Copy } from './format/copy.js';
 import type { OpenTarget } from './targets/open-target.js';
 import type { Target } from './targets/target.js';
 
-const PAGE_ROWS = loopSize(500, 4);
+export const PAGE_ROWS = loopSize(500, 4);
 
 export interface SiteDependencies {
   readonly runtime: Runtime;
   readonly logger: Logger;
-  readonly data: Pick<DataAccess, 'read' | 'write'>;
+  readonly data: Pick<DataAccess, 'read' | 'write'> & Pick<SmallReads, 'readSmall'>;
   readonly task: Pick<Task, 'step' | 'run'>;
   readonly openTarget: OpenTarget;
 }
@@ -34,19 +34,23 @@ export type Read = SiteHost['read'];
 
 export const indexOf = (rows: Pick<Reader, 'get'>): number => rows.get(APPLIED, '')?.index ?? -1;
 
-export async function* pagesOf<Value>(read: Read, table: Table<Value>, prefix = '') {
-  for (let from = ''; ; ) {
-    const range = { prefix, from, isBulk: true };
-    const page: Entry<Value>[] = await read((rows) => rows.scan(table, range).take(PAGE_ROWS));
+export async function* pagesOf<Value>(
+  read: Read,
+  table: Table<Value>,
+  { prefix = '', from = '' }: Pick<Range, 'prefix' | 'from'> = {},
+  size = PAGE_ROWS,
+) {
+  for (let range = { prefix, from, isBulk: true }; ; ) {
+    const page: Entry<Value>[] = await read((rows) => rows.scan(table, range).take(size));
     if (page.length > 0) yield page;
-    if (page.length < PAGE_ROWS) return;
-    from = `${page.at(-1)?.[0]}\0`;
+    if (page.length < size) return;
+    range = { ...range, from: `${page.at(-1)?.[0]}\0` };
   }
 }
 
 /** The store's rows of some tables, by default of all carried ones, in the order of their keys. */
 export async function* storedPages(read: Read, prefixes = CARRIED_PREFIXES): AsyncGenerator<Row[]> {
-  for (const prefix of prefixes) yield* pagesOf(read, EVERY_ROW, prefix);
+  for (const prefix of prefixes) yield* pagesOf(read, EVERY_ROW, { prefix });
 }
 
 export async function* flat<Item>(pages: AsyncIterable<readonly Item[]>): AsyncGenerator<Item> {

@@ -13,12 +13,14 @@ import {
 } from '../om/state/site-tables.js';
 import { ACCESS_KEYS, type AccessKeyRow, KEYRING } from '../om/state/tables.js';
 import type { Promotion, SiteAccess, SiteJob, SiteSettings } from '../rpc/api/site-api.js';
+import { lackingOf } from './follow/follower.js';
 import { requireMasterKey } from './follow/stager.js';
 import { type Connection, Copy } from './format/copy.js';
 import { FORMAT_FILE, randomName } from './format/names.js';
 import { PointRows } from './format/point-rows.js';
 import { chainOf, choosePoint, requirePoint, timeText, unlessDamaged } from './format/points.js';
 import { type ProbeMember, probeMembers, probeTarget, requireEmpty } from './probe.js';
+import { checkedNames, findLeftOutContent } from './send/left-out.js';
 import { lockUntil } from './send/outlet.js';
 import { accessOf, flat, indexOf, type SiteDependencies, storedPages } from './session.js';
 import { locationOf } from './targets/location.js';
@@ -61,14 +63,21 @@ export class SetUp {
     this.#role = host.read((rows) => rows.get(SITE_ROLE, ''));
   }
 
-  async set(job: Job<'set'>): Promise<Configuration> {
+  /** Undefined if nothing is to change. */
+  async set(job: Job<'set'>): Promise<Configuration | undefined> {
     const [site, role] = [this.#site, this.#role];
+    if (job.isDeclared && (role === 'standby' || role === 'retired' || role === 'detached')) {
+      return undefined;
+    }
     if (role === 'standby') {
       const next = 'Run `site follow` to change what it follows, or `site promote` first';
       throw refusal('this store is a standby', next);
     }
     const access = this.#withFormer(job.access);
-    const settings = { ...DEFAULT_SETTINGS, ...site?.settings, ...withoutUndefined(job.settings) };
+    const settings = this.#settingsOf(job);
+    if (job.isDeclared && isDeepStrictEqual([access, settings], [this.#access(), site?.settings])) {
+      return undefined;
+    }
     return await this.#connect(access, async (connection) => {
       const found = await Copy.find(connection);
       if (found === undefined) await requireEmpty(connection);
@@ -128,10 +137,12 @@ export class SetUp {
     const { url, access, copyId, settings } = site;
     const row = { ...this.#identity(), url, access, copyId, settings, origin: this.#origin() };
     const change = { serial: site.serial, idFloor: applied?.idFloor ?? 0, freezes: isEarlier };
-    const completeMs = applied?.timeMs ?? site.completeMs;
+    const lacking = lackingOf(applied);
+    const completeMs = lacking ? undefined : (applied?.timeMs ?? site.completeMs);
+    const except = applied?.settings.except;
     return [
       { ...change, role: detaches ? 'detached' : 'primary', site: detaches ? undefined : row },
-      { completeMs, isFrozen: isEarlier, revivedKeys },
+      { completeMs, lacking, except, isFrozen: isEarlier, revivedKeys },
     ];
   }
 
@@ -178,10 +189,22 @@ export class SetUp {
     return { ...this.#identity(), url: access.url, access: sealed, copyId, settings };
   }
 
+  #settingsOf(job: Job<'set'>): SiteSettings {
+    const former = this.#site?.settings;
+    const all = { ...DEFAULT_SETTINGS, ...former, ...withoutUndefined(job.settings) };
+    const { except: names = [], ...settings } = all;
+    const except = this.#host.read((rows) => checkedNames(rows, names, former?.except ?? []));
+    return except.length === 0 ? settings : { ...settings, except };
+  }
+
+  #access(): SiteAccess | undefined {
+    const text = this.#site && this.#host.keyring.unsealLocal(this.#site.access);
+    return text === undefined ? undefined : JSON.parse(text);
+  }
+
   /** What is left out stays as it is, but credentials never go to another origin. */
   #withFormer(given: SiteAccess): SiteAccess {
-    const text = this.#site && this.#host.keyring.unsealLocal(this.#site.access);
-    const former: SiteAccess | undefined = text === undefined ? undefined : JSON.parse(text);
+    const former = this.#access();
     const originOf = ({ url }: SiteAccess) => (URL.canParse(url) ? new URL(url).origin : undefined);
     const isSame = former !== undefined && originOf(former) === originOf(given);
     const access: SiteAccess = { ...(isSame && former), ...withoutUndefined(given) };
@@ -233,6 +256,14 @@ export class SetUp {
     if (!isSaved) {
       const next = 'Run `kontiki-objectstore site sync --hand-over` here first';
       throw refusal('this store takes writes, or has some that are in no point', next);
+    }
+    const leftOut = await host.read(findLeftOutContent);
+    if (leftOut !== undefined) {
+      const problem = `the copy leaves out the bucket ${leftOut}, so its content would be lost`;
+      const next =
+        'Follow the copy with an empty store. Or add that bucket to the copy first, with ' +
+        '`kontiki-objectstore site set` and --no-except, and then `site sync`';
+      throw refusal(problem, next);
     }
     const isSameChoice = isDeepStrictEqual(withoutUndefined(job.choice), site.follows);
     if (!job.discards && !isSameChoice) {

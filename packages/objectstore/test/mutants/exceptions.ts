@@ -4,6 +4,7 @@ import { CODING_EXCEPTIONS } from './coding.js';
 import { DRAFT_EXCEPTIONS } from './drafts.js';
 import type { Mutant } from './mutant.js';
 import { ORPHAN_EXCEPTIONS } from './orphans.js';
+import { FORCED_EXCEPTIONS } from './rules/forced-deletions.js';
 import { HOST_EXCEPTIONS } from './rules/hosts.js';
 import { PIECE_RECOVERY_EXCEPTIONS } from './rules/piece-recovery.js';
 import { READ_EXCEPTIONS } from './rules/reads.js';
@@ -292,6 +293,7 @@ const EXCEPTIONS = [
   ...HOST_EXCEPTIONS,
   ...SALVAGE_EXCEPTIONS,
   ...SITE_EXCEPTIONS,
+  ...FORCED_EXCEPTIONS,
   ...ORPHAN_EXCEPTIONS,
   ...REBUILD_EXCEPTIONS,
   ...THREAD_EXCEPTIONS,

@@ -8,6 +8,7 @@ import { ORPHAN_ROWS } from './orphans.js';
 import { REPLY_ROWS } from './replies.js';
 import { CLIENT_ROWS } from './rules/client.js';
 import { DATANODE_ROWS } from './rules/datanode.js';
+import { FORCED_ROWS } from './rules/forced-deletions.js';
 import { HOST_ROWS } from './rules/hosts.js';
 import { KEY_GROUP_ROWS } from './rules/key-groups.js';
 import { MIRROR_ROWS } from './rules/mirror.js';
@@ -38,6 +39,7 @@ const ROWS: readonly Row[] = [
   ...HOST_ROWS,
   ...SALVAGE_ROWS,
   ...SITE_ROWS,
+  ...FORCED_ROWS,
   ...MIRROR_ROWS,
   ...CODING_ROWS,
   ...TRAILER_ROWS,

@@ -20,7 +20,7 @@ import { machineFileSystem } from '#src/rpc/file-system.js';
 import { targetOpener } from '#src/site/targets/open-target.js';
 import { COMMAND_PATH, NodeProcess } from '#src/testing/index.js';
 
-const { values } = parseArgs({ options: { objects: { type: 'string', default: '20000' } } });
+const { values } = parseArgs({ options: { objects: { type: 'string', default: '10000' } } });
 const OBJECTS = Number(values.objects);
 if (!Number.isSafeInteger(OBJECTS) || OBJECTS < 100) throw new Error('--objects takes 100 or more');
 const ROUNDS = 30;

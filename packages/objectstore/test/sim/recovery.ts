@@ -89,7 +89,7 @@ export class Recovery {
         problem = `the store does not answer: ${status?.findings[0]?.what ?? 'no node does'}`;
       } else if (down !== undefined && run.tolerance.expectsRecovery())
         problem = `${down.host} is not ready`;
-      else problem = await check(status);
+      else problem = (await this.#keptCopy(status)) ?? (await check(status));
       if (problem === undefined) return true;
       const waitedMs = run.nowMs - startMs;
       const isOutage =
@@ -102,6 +102,13 @@ export class Recovery {
       await this.#repairs.next(status);
       await run.sleep(STEP_MS);
     }
+  }
+
+  /** A copy at another site has findings of its own, and a restore can bring it back. */
+  async #keptCopy({ site }: ClusterStatus): Promise<string | undefined> {
+    if (site === undefined) return undefined;
+    const { error } = await command(this.#run, ({ store }) => store.admin.site.remove());
+    return error?.message ?? 'the store has kept a copy until now';
   }
 
   async #ask(use: (client: Client) => Promise<string | undefined>): Promise<string | undefined> {

@@ -10,6 +10,7 @@ import { HOST_FAULTS } from './faults/host-faults.js';
 import { FAULTS, FAULTS_WITHOUT_DIRECTORY, START_FAULTS } from './faults/index.js';
 import { CHECKED_LINK_FAULTS, LINK_FAULTS } from './faults/link-faults.js';
 import { READ_FAULTS } from './faults/read-errors.js';
+import { SITE_FAULTS } from './faults/site-faults.js';
 import { THREAD_FAULTS } from './faults/thread-faults.js';
 import { SERVICE_CHECK_MS } from './invariants/service.js';
 import { OPERATIONS } from './workload/operations.js';
@@ -300,6 +301,14 @@ function withReadErrors(base: Scenario): Scenario {
   return { ...base, faults: [...base.faults, ...ofReads].sort((a, b) => a.atMs - b.atMs) };
 }
 
+/** In one run of six, the store keeps a copy at another site from its first seconds on. */
+function copied(base: Scenario): Scenario {
+  const random = new SeededRandom(mix(base.seed, 0x517e));
+  const count = Number(base.clients > 0 && random.below(6) === 0);
+  const ofSite = plan(random, SITE_FAULTS, count, 1000);
+  return { ...base, faults: [...base.faults, ...ofSite].sort((a, b) => a.atMs - b.atMs) };
+}
+
 /** Sectors go bad in the metadata of a third of the single nodes. */
 function worn(base: Scenario): Scenario {
   const random = new SeededRandom(mix(base.seed, 0x5ec7));
@@ -339,7 +348,8 @@ export function drawScenario(seed: number, kind: Kind = {}): Scenario {
   const base = isMachine ? drawCoded(seed, MACHINE_SHAPES, 75) : draw(seed);
   const isCrowded = kind.crowded ?? (!coded && !fault && seed % CROWDED_EVERY === 0);
   const busy = isCrowded ? crowded(base) : visited(fault ? withFault(base, fault) : base);
-  return withFaultyLinks(worn(withReadErrors(hosted(seed % 4 >= 2 ? threaded(busy) : busy))));
+  const whole = hosted(seed % 4 >= 2 ? threaded(busy) : busy);
+  return withFaultyLinks(copied(worn(withReadErrors(whole))));
 }
 
 /** The crowded runs that search for mutants. Most need neither a code nor several nodes. */

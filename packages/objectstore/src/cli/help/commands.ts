@@ -118,7 +118,7 @@ const ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   'accept-clock': [''],
   'site set': [
     `${COPY} --credentials-file target.txt --lock`,
-    '/mnt/usb/copy --key-file copy.key --keep 30d',
+    '/mnt/usb/copy --key-file copy.key --keep 30d --except cache',
   ],
   'site sync': ['', '--hand-over'],
   'site remove': [''],

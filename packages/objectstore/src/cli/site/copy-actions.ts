@@ -1,4 +1,5 @@
 import { Readable } from 'node:stream';
+import { isDeepStrictEqual } from 'node:util';
 import { nodeRuntime } from 'kontiki';
 import { badArgument, CliError, ExitCode, onStopSignal } from 'kontiki/cli';
 import { parseBucket, parseKeyPath } from '../../client/paths.js';
@@ -139,7 +140,12 @@ export function getObjects(
   return withCopy(url, flags, async (copy, signal) => {
     const { point, points } = await requirePoint(copy, { atMs: flags.at, history: flags.history });
     const rows = await PointRows.open(copy, chainOf(points, point));
-    const objects = objectsOf(copy, rows, { ...parseBucket(bucket), prefix }, nodeRuntime().random);
+    const name = parseBucket(bucket);
+    if (rows.header.settings.except?.some((one) => isDeepStrictEqual(parseBucket(one), name))) {
+      const what = `the point of ${timeText(point.atMs)} leaves out the bucket ${bucket}`;
+      throw new CliError(`${what}. If earlier points have it, choose one with --at`);
+    }
+    const objects = objectsOf(copy, rows, { ...name, prefix }, nodeRuntime().random);
     using progress = new ProgressLine();
     const saved = { history: point.history, atMs: point.atMs, objects: 0, bytes: 0, failures: 0 };
     let folder: TargetFolder | undefined;

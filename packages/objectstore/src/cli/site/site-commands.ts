@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander';
 import { ExitCode } from 'kontiki/cli';
-import { siteText } from '../../client/status/site-findings.js';
+import { leftOutText, siteText } from '../../client/status/site-findings.js';
 import { durationText } from '../../model/text.js';
 import type { Promotion, SiteStatus } from '../../rpc/api/site-api.js';
 import { type ClientFlags, clientCommand, withStore } from '../client-command.js';
@@ -31,6 +31,7 @@ interface SetFlags extends ClientFlags, AccessFlags {
   readonly keep?: number;
   readonly lock?: boolean;
   readonly rate?: number;
+  readonly except?: string[] | false;
   readonly yes?: boolean;
 }
 
@@ -52,6 +53,12 @@ export function addSiteCommands(program: Command): void {
       'send at most this much in a second, such as 2MiB; 0 is no limit',
       rate,
     )
+    .option(
+      '--except <bucket>',
+      'leave out the objects of this flat bucket; repeat it, or use commas, for all such buckets',
+      (text: string, former?: string[] | false) => [...(former || []), ...text.split(',')],
+    )
+    .option('--no-except', 'copy every bucket again')
     .option('--yes', 'take over a copy that has later points from another store')
     .action(setSite);
   clientCommand(site, 'sync', 'wait until the copy has all earlier writes, or a standby has them')
@@ -90,13 +97,15 @@ function setSite(url: string, flags: SetFlags): Promise<void> {
       printWarning(`${flags.keyFile} has a new copy key. ${next}`);
     }
     const { every: everyMs, keep: keepMs, lock: isLocked, rate: bytesPerSecond, yes } = flags;
-    const given = { everyMs, keepMs, isLocked, bytesPerSecond, takesOver: yes };
+    const except = flags.except === false ? [] : flags.except;
+    const given = { everyMs, keepMs, isLocked, bytesPerSecond, except, takesOver: yes };
     const status = await admin.site.set({ ...accessOf(url, flags), ...given, signal });
     const { settings } = status;
     const text =
       `The store copies its changes to ${status.url} every ${durationText(settings.everyMs)}` +
       (settings.bytesPerSecond ? `, at up to ${sizeText(settings.bytesPerSecond)}/s` : '') +
-      `. Points are ${settings.isLocked ? 'locked' : 'kept'} for ${durationText(settings.keepMs)}.`;
+      `. Points are ${settings.isLocked ? 'locked' : 'kept'} for ${durationText(settings.keepMs)}` +
+      `${leftOutText(settings.except)}.`;
     printResult<'site set, site sync, site follow'>(flags, status, text);
   });
 }
@@ -136,9 +145,12 @@ function followSite(url: string, flags: FollowFlags): Promise<void> {
   });
 }
 
-function printPromotion({ completeMs, isFrozen, revivedKeys }: Promotion, flags: PromoteFlags) {
+function printPromotion(promotion: Promotion, flags: PromoteFlags): void {
+  const { completeMs, lacking, except, isFrozen, revivedKeys } = promotion;
   const since = completeMs && `, with everything up to ${new Date(completeMs).toISOString()}`;
   printLine(`This store takes writes now${since ?? ''}.`);
+  if (except) printLine(`The copy leaves out these buckets, which are empty: ${except.join(', ')}`);
+  if (lacking) printWarning(`It lacks the bytes of ${lacking.keys.join(', ')}. See \`fsck\`.`);
   printLine(
     flags.detach
       ? 'It sends neither files nor events. `site remove` lets it send events again.'

@@ -14,6 +14,7 @@ import { cleanCredential } from '../../model/credentials.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import { WEBHOOK_FORMATS } from '../../model/events.js';
 import type { BucketSettings, RetentionMode } from '../../model/namespace.js';
+import { type DeclaredSite, SITE_FIELDS } from '../admin/site.js';
 import { checkProvider } from './declared-providers.js';
 import type { DeclaredGroup, DeclaredUser } from './declared-users.js';
 import type { DeclaredWebhook } from './declared-webhooks.js';
@@ -34,6 +35,8 @@ export interface Declarations {
   readonly groups?: readonly DeclaredGroup[] | undefined;
   /** Each replaces the stored one of its name as a whole. */
   readonly providers?: readonly Provider[] | undefined;
+  /** The copy at another site. A read-only store ignores it, and so does one for a drill. */
+  readonly site?: DeclaredSite | undefined;
 }
 
 /** A limit that is left out stays as it is. `false` and `all` remove one. */
@@ -170,6 +173,7 @@ const SHAPE = {
   users: listOf({ ...holder, secret: filledText, groups: names }),
   groups: listOf(holder),
   providers: listOf(PROVIDER_FIELDS),
+  site: v.optional(mappingOf(SITE_FIELDS, '{ url: ..., key: ... }')),
 };
 
 /** Throws `InvalidArgument` for what is wrong whatever the store holds. */

@@ -23,7 +23,7 @@ import type { StorageStatus } from '../../rpc/api/scm-api.js';
 import type { LeaderClient } from '../../rpc/control/leader-client.js';
 import { allAccessKeys, generateCredentials } from '../access/access-keys.js';
 import { applyDeclarations } from '../access/apply-declarations.js';
-import type { Declarations } from '../access/declarations.js';
+import { type Declarations, named } from '../access/declarations.js';
 import type { DeclaredWebhook } from '../access/declared-webhooks.js';
 import {
   type AccessExplanation,
@@ -270,7 +270,14 @@ export class ClusterAdmin {
     options: { readonly onWarning?: ((text: string) => void) | undefined } = {},
   ): Promise<string[]> {
     checkOptions('declare', options, { onWarning: callback });
-    return await applyDeclarations(this.#cluster.om, declarations, options.onWarning);
+    const changed = await applyDeclarations(this.#cluster.om, declarations, options.onWarning);
+    const { site } = declarations;
+    if (site === undefined) return changed;
+    const subject = 'the copy at another site';
+    const isChanged = await this.site
+      .declare(site)
+      .catch((error) => Promise.reject(named(subject, error)));
+    return isChanged ? [...changed, subject] : changed;
   }
 
   /** Adds a webhook, or changes the one of this name, which keeps its backlog. */

@@ -1,4 +1,5 @@
 /** The copy of a store at another site. */
+import { isDeepStrictEqual } from 'node:util';
 import * as v from 'valibot';
 import { callback, checkOptions, filledText, flag, signal, whole } from '../../common/options.js';
 import type { Promotion, SiteAccess, SiteJob, SiteStatus } from '../../rpc/api/site-api.js';
@@ -16,11 +17,19 @@ export interface SetSiteOptions extends SiteAccess, Abortable {
   /** The most bytes that are sent in a second, from 64 KiB. Default: 0, which is no limit. */
   readonly bytesPerSecond?: number | undefined;
   /**
+   * The flat buckets whose objects are left out, and which arrive empty. The list replaces the
+   * former one, so `[]` copies every bucket again.
+   */
+  readonly except?: readonly string[] | undefined;
+  /**
    * Begins a new history in a copy whose latest points are not from this store's present state. Any
    * other store that writes to that copy becomes read-only.
    */
   readonly takesOver?: boolean | undefined;
 }
+
+/** The copy in `Declarations`. A declaration never takes over a copy from another store. */
+export type DeclaredSite = Omit<SetSiteOptions, 'takesOver' | 'signal'>;
 
 /** The options of a call that waits for a round. */
 export interface WaitForSiteOptions extends Abortable {
@@ -62,10 +71,21 @@ const ACCESS = {
   ca: filledText,
   allowHttp: flag,
 };
+export const SITE_FIELDS = {
+  ...ACCESS,
+  ...{ everyMs: whole, keepMs: whole, isLocked: flag, bytesPerSecond: whole },
+  except: v.optional(v.array(v.string(), 'be a list of buckets, such as [cache]')),
+};
 const WAITING = { onProgress: callback, signal };
 
 function accessIn({ url, key, credentials, region, ca, allowHttp }: SiteAccess): SiteAccess {
   return { url, key, credentials, region, ca, allowHttp };
+}
+
+function setJobOf(options: SetSiteOptions) {
+  const { everyMs, keepMs, isLocked, bytesPerSecond, except, takesOver = false } = options;
+  const settings = { everyMs, keepMs, isLocked, bytesPerSecond, except };
+  return { kind: 'set', access: accessIn(options), settings, takesOver } as const;
 }
 
 /**
@@ -82,12 +102,18 @@ export class SiteCopy {
 
   /** Tries the target, and starts or changes the copy. `sync` waits for its first point. */
   async set(options: SetSiteOptions): Promise<SiteStatus> {
-    const own = { everyMs: whole, keepMs: whole, isLocked: flag, bytesPerSecond: whole };
-    checkOptions('site.set', options, { ...ACCESS, ...own, takesOver: flag, signal });
-    const { everyMs, keepMs, isLocked, bytesPerSecond, takesOver = false } = options;
-    const settings = { everyMs, keepMs, isLocked, bytesPerSecond };
-    const job = { kind: 'set', access: accessIn(options), settings, takesOver } as const;
-    return (await this.#run(job, options)).site as SiteStatus;
+    checkOptions('site.set', options, { ...SITE_FIELDS, takesOver: flag, signal });
+    return (await this.#run(setJobOf(options), options)).site as SiteStatus;
+  }
+
+  /**
+   * Resolves to whether the URL or a setting has changed.
+   * @internal
+   */
+  async declare(declared: DeclaredSite, options: Abortable = {}): Promise<boolean> {
+    const before = await this.status(options);
+    const { site } = await this.#run({ ...setJobOf(declared), isDeclared: true }, options);
+    return !isDeepStrictEqual([before?.url, before?.settings], [site?.url, site?.settings]);
   }
 
   /** Stops the copy, and deletes nothing at the target. */

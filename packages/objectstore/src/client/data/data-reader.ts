@@ -79,6 +79,26 @@ export class DataReader {
       : new ReadLoop(0, () => this.#largeRoute(slices, options.signal));
   }
 
+  /** See `SmallReads`. */
+  async readSmall(blocks: readonly BlockRef[], signal: AbortSignal) {
+    if (this.#placed === undefined) return [];
+    const local = new Set<number>();
+    try {
+      for (const block of new Map(blocks.map((one) => [one.containerId, one])).values()) {
+        const copies = this.#copiesOf(await this.#locations.get(block.containerId), block);
+        const isOwn = copies.some(
+          (one) => !('holders' in one) && one.id === this.#deps.localNodeId,
+        );
+        if (isOwn) local.add(block.containerId);
+      }
+    } catch (error) {
+      // The caller reads the other blocks one by one, and gets this failure then.
+      if (!isStoreError(error)) throw error;
+    }
+    const own = blocks.map((block) => (local.has(block.containerId) ? block : undefined));
+    return await this.#placed.readSmall(own, signal);
+  }
+
   async close(): Promise<void> {
     await this.#placed?.close();
   }

@@ -15,6 +15,7 @@ import { MAX_DEPTH, readDepth } from '../../common/file-threads.js';
 import { Drive } from '../../drive/drive.js';
 import { queuedFileSystem } from '../../drive/file-systems.js';
 import { OpenFiles } from '../../drive/open-files.js';
+import type { BlockRef } from '../../model/blocks.js';
 import { matchesChunk } from '../../model/checksums.js';
 import { messageOf } from '../../model/errors.js';
 import {
@@ -26,6 +27,7 @@ import {
 } from '../../rpc/datanode/local-blocks.js';
 import { END, type Next } from '../../rpc/datanode/read-loop.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
+import { runsOf } from './neighbours.js';
 
 export interface LocalDisks {
   /** Undefined while this process runs no datanode. */
@@ -167,11 +169,30 @@ export class PlacedReads {
     await this.#closeFiles();
   }
 
+  /** See `SmallReads`. */
+  async readSmall(blocks: readonly (BlockRef | undefined)[], signal: AbortSignal) {
+    const found: (Uint8Array | undefined)[] = [];
+    const local = this.#deps.blocks();
+    if (local === undefined) return found;
+    for (const { place, start, end, members } of await runsOf(local, blocks, signal)) {
+      signal.throwIfAborted();
+      const data = Buffer.allocUnsafe(end - start);
+      const count = await this.#filesOf(place)
+        ?.use(place.path, 'read', (file) => file.read(data, start))
+        .catch((error) => this.#reportFailure(place, error));
+      if (count !== data.length) continue;
+      local.noteRead(count);
+      for (const { at, position, chunk } of members) {
+        const bytes = data.subarray(position - start, position - start + chunk.length);
+        if (matchesChunk(chunk, bytes)) found[at] = bytes;
+      }
+    }
+    return found;
+  }
+
   readonly #readSlice: ReadSlice = async (place, slice) => {
-    const { runtime, logger } = this.#deps;
-    const { drive, files } = this.#diskOf(place);
-    if (this.#isClosed || drive.pace !== 'prompt') return undefined;
-    this.#timer ??= runtime.timers.schedule(CLOSE_FILES_MS, () => void this.#closeFiles(), true);
+    const files = this.#filesOf(place);
+    if (files === undefined) return undefined;
     const chunk = fromPlacedSlice(slice);
     const { length } = chunk;
     // After a failure the read may still write to this buffer, so it is left to the collector.
@@ -182,12 +203,25 @@ export class PlacedReads {
       const count = await files.use(place.path, 'read', (file) => file.read(data, position));
       if (count === length && matchesChunk(chunk, data)) return data;
     } catch (error) {
-      logger.log('debug', `${place.path} is left to the datanode: ${messageOf(error)}`);
+      this.#reportFailure(place, error);
     }
     // A repair may have put another file there.
     files.forget(place.path);
     return undefined;
   };
+
+  /** Undefined if only the datanode may read from that disk now. */
+  #filesOf(place: BlockPlace): OpenFiles | undefined {
+    const { drive, files } = this.#diskOf(place);
+    if (this.#isClosed || drive.pace !== 'prompt') return undefined;
+    const { timers } = this.#deps.runtime;
+    this.#timer ??= timers.schedule(CLOSE_FILES_MS, () => void this.#closeFiles(), true);
+    return files;
+  }
+
+  #reportFailure({ path }: BlockPlace, error: unknown): void {
+    this.#deps.logger.log('debug', `${path} is left to the datanode: ${messageOf(error)}`);
+  }
 
   #diskOf({ disk: path, diskTimeoutMs }: BlockPlace): DiskReader {
     const known = this.#disks.get(path);

@@ -23,13 +23,19 @@ export async function readSite(
 
 const timeText = (timeMs: number): string => new Date(timeMs).toISOString();
 
+/** A further sentence, if the copy leaves out any bucket. */
+export function leftOutText(except: readonly string[] | undefined): string {
+  if (except === undefined) return '';
+  return `. It leaves out the bucket${except.length > 1 ? 's' : ''} ${except.join(', ')}`;
+}
+
 /** One sentence on how far the copy, or the standby, has come. */
-export function siteText({ role, url, completeMs, leftBytes }: SiteStatus): string {
+export function siteText({ role, url, completeMs, leftBytes, settings }: SiteStatus): string {
   const subject = role === 'standby' ? `This standby of ${url}` : `The copy at ${url}`;
   const state =
     completeMs === undefined ? 'is not complete' : `has everything up to ${timeText(completeMs)}`;
   const left = leftBytes ? `. A base has about ${sizeText(leftBytes)} left to examine or send` : '';
-  return `${subject} ${state}${left}`;
+  return `${subject} ${state}${leftOutText(settings.except)}${left}`;
 }
 
 function delayFindings(site: SiteStatus): Finding[] {

@@ -12,6 +12,7 @@ import type { ClusterDescription } from '../../rpc/api/node-api.js';
 import { CURRENT } from '../../rpc/api/om-api.js';
 import type { CallOptions } from '../../rpc/control/service.js';
 import { cleanPresetKey, type NodeOptions } from '../config/options.js';
+import { declareSite } from './declared-site.js';
 import { type NodeRecord, stateOf } from './node-record.js';
 
 export interface SetUpContext {
@@ -117,6 +118,7 @@ async function createContent(
   for (const bucket of options.buckets ?? []) {
     await untilAvailable(context, () => store.createBucket(bucket, { ifMissing: true, signal }));
   }
+  if (declarations?.site !== undefined) await declareSite(context, store, declarations.site);
   return accessKey;
 }
 

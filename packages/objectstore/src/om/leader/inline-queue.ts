@@ -26,6 +26,8 @@ const LONGEST_WAIT = 1 / 5;
 
 /** Decides whether the leader takes inline bytes, and moves them to blocks in batches. */
 export class InlineQueue {
+  /** Whether the SCM had no space for new blocks when `watchPipelines` last asked. */
+  isClusterFull = false;
   readonly #work: Maintenance;
   readonly #deps: InlineQueueDependencies;
   /** The members of the largest pipeline that takes writes. Undefined if none is known to. */
@@ -68,8 +70,10 @@ export class InlineQueue {
       const { containers } = await scm.call('writableContainers', {}, options);
       const sizes = containers.map(({ pipeline }) => pipeline.members.length);
       this.#pipelineSize = sizes.length === 0 ? undefined : Math.max(...sizes);
+      this.isClusterFull = false;
     } catch (error) {
       this.#pipelineSize = undefined;
+      this.isClusterFull = isStoreError(error, 'ClusterFull');
       // Writers now ask for blocks, and get this error themselves.
       if (!isStoreError(error)) throw error;
     }

@@ -78,7 +78,10 @@ export class OmLeader {
   readonly signIns: SignInCalls | undefined;
   /** Keeps the copy at another site, or follows it. */
   readonly site: SiteLeader | undefined;
-  readonly #holds = new BlockHolds(() => this.#work.now());
+  readonly #holds = new BlockHolds(
+    () => this.#work.now(),
+    () => this.inline?.isClusterFull === true,
+  );
   readonly #deps: OmLeaderDependencies;
   readonly #work: Maintenance;
   #doubtKind: ClockDoubt['kind'] | undefined;

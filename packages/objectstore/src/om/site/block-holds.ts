@@ -6,9 +6,11 @@ const MAX_HOLD_MS = 3_600_000;
 export class BlockHolds {
   readonly #holds = new Set<{ readonly sinceMs: number }>();
   readonly #now: () => number;
+  readonly #isFull: () => boolean;
 
-  constructor(now: () => number) {
+  constructor(now: () => number, isFull: () => boolean) {
     this.#now = now;
+    this.#isFull = isFull;
   }
 
   add(): Disposable {
@@ -19,6 +21,8 @@ export class BlockHolds {
 
   /** Blocks that were freed at this time or later stay. Undefined if nothing is held. */
   get sinceMs(): number | undefined {
+    // Clients who delete objects to make room must not wait for the target.
+    if (this.#isFull()) return undefined;
     const nowMs = this.#now();
     const times = [...this.#holds]
       .map(({ sinceMs }) => sinceMs)

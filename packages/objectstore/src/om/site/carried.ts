@@ -77,7 +77,7 @@ const KINDS: Readonly<Record<TableName, 'carried' | 'local'>> = {
 /** All rows of the database, by their whole keys. */
 export const EVERY_ROW: Table<unknown> = { prefix: '' };
 
-const prefixOf = (key: string): string => key.slice(0, key.indexOf('/') + 1);
+export const prefixOf = (key: string): string => key.slice(0, key.indexOf('/') + 1);
 const ALL: All = { ...tables, ...snapshotTables };
 
 function prefixesOf(kind: 'carried' | 'local'): string[] {

@@ -1,6 +1,7 @@
 /** The commands by which the leader keeps a copy at another site. The network cannot call them. */
 import { loopSize } from '../../common/loop-size.js';
 import type { Command, Commands } from '../../db/definition.js';
+import { numberKey } from '../../db/keys.js';
 import { readEach } from '../../db/load-many.js';
 import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
@@ -15,6 +16,8 @@ import {
   COPIED,
   isCovered,
   type LastPoint,
+  LEFT_OUT,
+  type LeftOutBucket,
   NOTES,
   type Place,
   SITE,
@@ -26,6 +29,7 @@ import {
 import { BLOCKS, FROZEN, type StoredBlock } from '../state/tables.js';
 import { blockKeyOf, setPlace } from './copied.js';
 import { noteChanges } from './guard.js';
+import { countLeftOut, setLeftOut } from './left-out.js';
 import {
   adoptBlocks,
   applyStaged,
@@ -38,11 +42,16 @@ import {
 /** More ids than one history gives out. A store can be promoted about 8,000 times. */
 export const ID_RANGE = 2 ** 40;
 const MIN_NOTES_LIMIT = loopSize(4_000_000, 400);
-const NOTES_STEP_ROWS = loopSize(1000, 7);
+const NOTES_STEP_ROWS = loopSize(200, 7);
 
 interface Fenced {
   /** The serial number of the `SiteRow` under which the work began. */
   readonly serial: number;
+}
+
+/** The same for work that also runs after the copy was removed. */
+interface MaybeFenced {
+  readonly serial: number | undefined;
 }
 
 export interface Configuration {
@@ -81,6 +90,8 @@ export interface SiteCommands {
   dropNotes(args: { upToIndex: number; from: string }): { next?: string };
   /** Lists rows whose blocks a point lacks, so that the next round tries them again. */
   noteAgain(args: Fenced & { keys: readonly string[] }): Empty;
+  setLeftOut(args: MaybeFenced & { buckets: readonly LeftOutBucket[] }): Empty;
+  countLeftOut(args: MaybeFenced): Empty;
   notePlaces(args: Fenced & { places: readonly (readonly [StoredBlock, Place])[] }): Empty;
   /** Gives a point its number, which no other point gets (spec: O-202). */
   beginPoint(args: Fenced): { number: number };
@@ -90,7 +101,7 @@ export interface SiteCommands {
   /** With `begin` it starts to apply the staged rows, and without it continues. */
   applyStaged(args: Fenced & { begin?: Omit<ApplyingRow, 'from'> }): { isDone: boolean };
   /** Frees a page of what a standby has fetched or staged for a point that it does not apply. */
-  dropLeftovers(args: { serial: number | undefined }): { isDone: boolean };
+  dropLeftovers(args: MaybeFenced): { isDone: boolean };
 }
 
 const changedMeanwhile = (): StoreError =>
@@ -100,6 +111,10 @@ function siteOf(rows: Pick<Reader, 'get'>, { serial }: Fenced): SiteRow {
   const site = rows.get(SITE, '');
   if (site?.serial !== serial) throw changedMeanwhile();
   return site;
+}
+
+function requireSerial(rows: Pick<Reader, 'get'>, { serial }: MaybeFenced): void {
+  if (rows.get(SITE, '')?.serial !== serial) throw changedMeanwhile();
 }
 
 function configure(tx: Transaction, args: Configuration): void {
@@ -116,9 +131,23 @@ function configure(tx: Transaction, args: Configuration): void {
     const isSameLock =
       settings.isLocked === former.settings.isLocked && settings.keepMs === former.settings.keepMs;
     const lockedUntilMs = isSameLock ? former.lockedUntilMs : undefined;
-    tx.put(SITE, '', { ...former, serial, token, url, access, settings, lockedUntilMs });
+    // No point has a bucket that was left out until now.
+    const hasGrown = former.settings.except?.some((name) => !settings.except?.includes(name));
+    const completeMs = hasGrown ? undefined : former.completeMs;
+    tx.put(SITE, '', {
+      ...former,
+      serial,
+      token,
+      url,
+      access,
+      settings,
+      lockedUntilMs,
+      completeMs,
+    });
   } else tx.put(SITE, '', site);
   if (!args.continues) tx.delete(NOTES, '');
+  // A standby does not keep the counts of left-out rows, so a primary begins them anew.
+  if (!args.continues && tx.get(LEFT_OUT, '')) setLeftOut(tx, []);
   // A round may have found a newer history since the leader looked.
   tx.put(SITE_ROLE, '', args.continues && formerRole === 'retired' ? formerRole : role);
   if (args.idFloor !== undefined) {
@@ -130,13 +159,13 @@ function configure(tx: Transaction, args: Configuration): void {
 
 /** A point that does not build on the last one is whole, but the next cannot build on it. */
 function completePoint(tx: Transaction, site: SiteRow, point: CompletedPoint): void {
-  const { number, file, index, timeMs, startedMs, rows, lacking } = point;
+  const { number, file, index, timeMs, lastId, startedMs, rows, lacking } = point;
   let { base } = site;
   if (point.parent === 0) base = { file, startedMs, rows, laterPoints: 0, laterRows: 0 };
   else if (base === undefined || point.parent !== site.last?.number) return;
   else base = { ...base, laterPoints: base.laterPoints + 1, laterRows: base.laterRows + rows };
   const completeMs = lacking ? site.completeMs : Math.max(site.completeMs ?? 0, timeMs);
-  const last = { number, file, index, timeMs };
+  const last = { number, file, index, timeMs, lastId };
   tx.put(SITE, '', { ...site, last, base, completeMs, lacking });
   const notes = tx.get(NOTES, '');
   if (notes === undefined || notes.fromIndex > index) return;
@@ -175,13 +204,24 @@ export const siteCommands: Commands<SiteCommands> = {
     return {};
   }),
   dropNotes: command(async (tx, { upToIndex, from }) => {
-    const page = await tx.scan(CHANGED, { from }).take(NOTES_STEP_ROWS);
-    for (const [key, index] of page) if (index <= upToIndex) tx.delete(CHANGED, key);
+    const range = { from, to: numberKey(upToIndex + 1), isBulk: true };
+    const page = await tx.scan(CHANGED, range).take(NOTES_STEP_ROWS);
+    for (const [key] of page) tx.delete(CHANGED, key);
     return page.length < NOTES_STEP_ROWS ? {} : { next: `${page.at(-1)?.[0]}\0` };
   }),
   noteAgain: command((tx, args, context) => {
     siteOf(tx, args);
     noteChanges(tx, new Set(args.keys), context);
+    return {};
+  }),
+  setLeftOut: command((tx, args) => {
+    requireSerial(tx, args);
+    setLeftOut(tx, args.buckets);
+    return {};
+  }),
+  countLeftOut: command(async (tx, args, context) => {
+    requireSerial(tx, args);
+    noteChanges(tx, await countLeftOut(tx), context);
     return {};
   }),
   notePlaces: command(
@@ -228,8 +268,9 @@ export const siteCommands: Commands<SiteCommands> = {
     const applying = tx.get(APPLYING, '') ?? (args.begin && { ...args.begin, from: '' });
     return { isDone: applying === undefined || (await applyStaged(tx, site, applying, timeMs)) };
   }),
-  dropLeftovers: command(async (tx, { serial }, { timeMs }) => {
-    if (tx.get(SITE, '')?.serial !== serial || tx.get(APPLYING, '')) throw changedMeanwhile();
+  dropLeftovers: command(async (tx, args, { timeMs }) => {
+    requireSerial(tx, args);
+    if (tx.get(APPLYING, '')) throw changedMeanwhile();
     return { isDone: await dropLeftovers(tx, timeMs) };
   }),
 };

@@ -13,8 +13,10 @@ import type {
   Transaction,
 } from '../../db/types.js';
 import { StoreError, withNextStep } from '../../model/errors.js';
-import { APPLYING, CHANGED, NOTES, SITE_ROLE } from '../state/site-tables.js';
+import { APPLYING, CHANGED, LEFT_OUT, NOTES, SITE_ROLE } from '../state/site-tables.js';
+import { pairKey } from '../state/tables.js';
 import { isCarried } from './carried.js';
+import { trackLeftOut } from './left-out.js';
 
 type Writer = Transaction & Savepoints;
 type AnyCommand = Command<unknown, unknown, unknown>;
@@ -103,7 +105,7 @@ export function noteChanges(
     tx.delete(NOTES, '');
     return;
   }
-  for (const key of keys) tx.put(CHANGED, key, index);
+  tx.put(CHANGED, pairKey(index, total), [...keys]);
   const waitingMs = notes.total === covered ? timeMs : notes.waitingMs;
   tx.put(NOTES, '', { fromIndex, total, covered, limit, waitingMs });
 }
@@ -115,7 +117,8 @@ async function noting<Result>(
 ): Promise<Result> {
   const own = new NotingTransaction(tx);
   const result = await body(own);
-  noteChanges(tx, own.keys, context);
+  const leftOut = tx.get(LEFT_OUT, '');
+  noteChanges(tx, leftOut ? await trackLeftOut(tx, leftOut, own.keys) : own.keys, context);
   return result;
 }
 
@@ -140,7 +143,7 @@ function guardCommand(method: string, command: AnyCommand): AnyCommand {
     tx: Writer,
     context: CommandContext<unknown>,
     body: (tx: Writer) => Result | Promise<Result>,
-  ) => (tx.get(NOTES, '') === undefined ? body(tx) : noting(tx, context, body));
+  ) => (tx.get(NOTES, '') || tx.get(LEFT_OUT, '') ? noting(tx, context, body) : body(tx));
   return {
     ...command,
     apply(tx, args, context) {

@@ -23,7 +23,10 @@ export interface SiteHost {
   members(): readonly NodeRef[];
   /** Rejects unless all members of the OM have the same first master key. */
   requireSharedMasterKey(): Promise<void>;
-  /** Until the result is disposed, or for an hour, no block that is freed from now on is purged. */
+  /**
+   * No block that is freed from now on is purged until the result is disposed, an hour has passed,
+   * or the cluster is full.
+   */
   holdBlocks(): Disposable;
 }
 

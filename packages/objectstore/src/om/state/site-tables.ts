@@ -29,6 +29,8 @@ export interface LastPoint {
   /** The entry of this store's log at which it was taken. */
   readonly index: number;
   readonly timeMs: number;
+  /** The highest id that the store had given out by then. */
+  readonly lastId: number;
 }
 
 /** The latest complete base. */
@@ -117,6 +119,20 @@ export interface NotesRow {
   readonly waitingMs: number;
 }
 
+export interface LeftOutBucket {
+  readonly id: number;
+  readonly volumeId: number;
+  readonly name: string;
+}
+
+export interface LeftOutRow {
+  readonly buckets: readonly LeftOutBucket[];
+  /** How many unfinished multipart uploads those buckets have. */
+  readonly uploads: number;
+  /** The key at which the counting of their rows continues. Absent when all are counted. */
+  readonly from?: string | undefined;
+}
+
 /** A block at the target: its name, which is the same at every site, and where its bytes are. */
 export type Place = readonly [name: string, pack: string, offset: number, length: number];
 
@@ -147,8 +163,14 @@ export const SITE = residentTable<SiteRow>('site');
 export const SITE_ROLE = residentTable<SiteRole>('siterole');
 /** Under the empty key, while changes are noted. */
 export const NOTES = residentTable<NotesRow>('notes');
-/** By the whole key of a carried row: the log entry that has last changed or deleted that row. */
-export const CHANGED = table<number>('changed');
+/** By log entry and running number: the whole keys of the carried rows that a command changed. */
+export const CHANGED = table<readonly string[]>('changed');
+/** Under the empty key, while buckets are left out of the copy or the two next tables have rows. */
+export const LEFT_OUT = residentTable<LeftOutRow>('leftout');
+/** By the whole key of a left-out row: the id of the list or the upload that the row holds. */
+export const LEFT_OUT_HOLDERS = table<number>('leftholder');
+/** By the id of a list or an upload: how many rows of `LEFT_OUT_HOLDERS` have that id. */
+export const LEFT_OUT_COUNTS = table<number>('leftcount');
 /** By container id and local id. The row is deleted with its block. */
 export const COPIED = table<CopiedRow>('copied');
 /** By name: the key in `COPIED` of a block that has its name from another store. */

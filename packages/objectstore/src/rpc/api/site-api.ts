@@ -27,6 +27,8 @@ export interface SiteSettings {
   readonly isLocked: boolean;
   /** The most bytes that are sent in a second. 0 is no limit. */
   readonly bytesPerSecond: number;
+  /** The buckets whose objects are left out, and which arrive empty. Absent if there are none. */
+  readonly except?: readonly string[] | undefined;
 }
 
 /** Which points a standby applies. By default it applies the latest. */
@@ -97,8 +99,12 @@ export interface SiteStatus {
 
 /** What a promotion has done. */
 export interface Promotion {
-  /** The store has every write that was acknowledged before this time. */
+  /** The store has every write that was acknowledged before this time. Absent if it lacks any. */
   readonly completeMs?: number | undefined;
+  /** The objects whose bytes the store lacks. Absent if there are none. */
+  readonly lacking?: LackingObjects | undefined;
+  /** The buckets that have arrived empty, because the copy leaves them out. */
+  readonly except?: readonly string[] | undefined;
   /** Deletion and expiry are frozen, because the store was promoted from an earlier point. */
   readonly isFrozen: boolean;
   /** The access keys that work here, and that the latest point has revoked or changed. */
@@ -115,6 +121,8 @@ export type SiteJob =
       readonly access: SiteAccess;
       readonly settings: SiteChanges;
       readonly takesOver: boolean;
+      /** Does nothing on a read-only or detached store, or if the store has this set-up already. */
+      readonly isDeclared?: boolean | undefined;
     }
   | {
       readonly kind: 'follow';

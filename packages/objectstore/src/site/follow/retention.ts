@@ -73,7 +73,7 @@ export async function checkRetention(session: Session): Promise<void> {
     throw withNextStep('PreconditionFailed', problem, next);
   };
   for (const { prefix } of [HISTORY, KEYS]) {
-    for await (const page of pagesOf(host.read, STAGED, prefix)) {
+    for await (const page of pagesOf(host.read, STAGED, { prefix })) {
       await host.read((reader) => readEach(page, ([key]) => check(reader, key)));
       await session.step();
     }

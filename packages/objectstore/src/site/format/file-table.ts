@@ -19,18 +19,14 @@ export class FileTable {
 
   /** The sum stops at 2 ** 30, far above the size of any file. */
   add(id: string, amount = 1): void {
-    const [series, number] = splitId(id);
-    const values = this.#series.get(series) ?? [];
-    if (values.length === 0) this.#series.set(series, values);
-    while (values.length <= number) values.push(0);
-    values[number] = Math.min(2 ** 30, (values[number] ?? 0) + amount);
+    this.#add(...splitId(id), amount);
   }
 
   addAll(list: FileList): this {
     for (const [series, ...runs] of list) {
       for (let at = 0; at < runs.length; at += 2) {
         const [first = 0, count = 0] = runs.slice(at, at + 2);
-        for (let number = first; number < first + count; number++) this.add(`${series}/${number}`);
+        for (let number = first; number < first + count; number++) this.#add(series, number, 1);
       }
     }
     return this;
@@ -52,5 +48,12 @@ export class FileTable {
       }
       return [series, ...runs];
     });
+  }
+
+  #add(series: string, number: number, amount: number): void {
+    const values = this.#series.get(series) ?? [];
+    if (values.length === 0) this.#series.set(series, values);
+    while (values.length <= number) values.push(0);
+    values[number] = Math.min(2 ** 30, (values[number] ?? 0) + amount);
   }
 }

@@ -1,10 +1,14 @@
 /** Writes a primary's files, within its rate and with its lock. */
 import { Throttle } from '../../common/tasks.js';
 import { withNextStep } from '../../model/errors.js';
+import type { BaseRow } from '../../om/state/site-tables.js';
 import type { KeyRow } from '../../om/state/tables.js';
 import type { SiteSettings } from '../../rpc/api/site-api.js';
+import type { PointHeader } from '../format/contents.js';
 import type { Copy, WriteOptions } from '../format/copy.js';
-import { FileIds } from '../format/names.js';
+import { FileTable } from '../format/file-table.js';
+import { FileIds, seriesTimeOf } from '../format/names.js';
+import { unlessDamaged } from '../format/points.js';
 import type { Session } from '../session.js';
 import { COPY_LABEL } from '../targets/target.js';
 import { Unreadable } from './unreadable.js';
@@ -19,10 +23,33 @@ export function lockUntil({ isLocked, keepMs }: SiteSettings, nowMs: number): nu
   return isLocked ? nowMs + 2 * keepMs : undefined;
 }
 
+/** What a base says about the packs at the target. */
+export class BasePacks {
+  readonly file: string;
+  /** The packs that the next base replaces. */
+  readonly sparse: FileTable;
+  readonly #named: FileTable;
+  readonly #startedMs: number;
+
+  constructor({ file, startedMs }: Pick<BaseRow, 'file' | 'startedMs'>, header: PointHeader) {
+    this.file = file;
+    this.sparse = new FileTable().addAll(header.sparsePacks ?? []);
+    this.#named = new FileTable().addAll(header.packs);
+    this.#startedMs = startedMs;
+  }
+
+  /** Any other pack may expire at any moment, as that of a left-out bucket does (spec: O-204). */
+  keeps(pack: string): boolean {
+    return this.#named.has(pack) || seriesTimeOf(pack) >= this.#startedMs;
+  }
+}
+
 export class Outlet {
   readonly session: Session;
   readonly ids: FileIds;
   readonly unreadable: Unreadable;
+  /** Spares reading the last base again. */
+  base: BasePacks | undefined;
   readonly #throttle: Throttle | undefined;
   /** The id of this store's copy, and those of the copies that it holds for other stores. */
   readonly #labels: Set<string>;
@@ -48,6 +75,16 @@ export class Outlet {
         session.movedBytes += bytes;
       },
     };
+  }
+
+  /** Undefined if the store has no base, or if its file is damaged. */
+  async basePacks(copy: Copy): Promise<BasePacks | undefined> {
+    const { base } = this.session.site;
+    if (base === undefined) return undefined;
+    if (this.base?.file === base.file) return this.base;
+    const header = await copy.readPoint(base).catch(unlessDamaged);
+    this.base = header && new BasePacks(base, header);
+    return this.base;
   }
 
   /** Waits until the rate allows these bytes. */
@@ -83,8 +120,8 @@ export class Outlet {
     if (ids?.includes(this.session.site.copyId)) {
       const problem = 'this store holds files of its own copy, so the copy would grow without end';
       const next =
-        "Two stores cannot keep each other's copy. Give one of them another target, and delete " +
-        "the other store's copy from this one";
+        "Leave out the bucket that has the other store's copy: run `kontiki-objectstore site " +
+        'set` with --except BUCKET, at both stores';
       throw withNextStep('InvalidConfiguration', problem, next);
     }
     for (const id of ids ?? []) {

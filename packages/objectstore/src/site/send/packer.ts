@@ -21,6 +21,8 @@ const BLOCKS_IN_PACK = loopSize(4096, 3);
 /** Each holds its bytes twice, in the clear and encrypted: about 100 MiB for all. */
 const PACKS_AT_ONCE = 3;
 const READS_AT_ONCE = 8;
+/** With the bytes between them, this many small blocks take 16 MiB at most. */
+const NEIGHBOURS_AT_ONCE = 128;
 
 /** Whether a point may name this place. */
 export type Usable = (place: Place) => boolean;
@@ -139,7 +141,19 @@ export class Packer {
     });
     // The bytes of a block that cannot be read stay zero.
     const plain = Buffer.alloc(size);
-    await inParallel(slots, READS_AT_ONCE, async (slot) => {
+    const { deps, signal } = this.#outlet.session;
+    for (let first = 0; first < slots.length; first += NEIGHBOURS_AT_ONCE) {
+      const some = slots.slice(first, first + NEIGHBOURS_AT_ONCE);
+      const blocks = some.map(({ one }) => blockRefOf(one.block));
+      const found = await deps.data.readSmall(blocks, signal);
+      for (const [at, slot] of some.entries()) {
+        const bytes = found[at];
+        if (bytes !== undefined) plain.set(bytes, slot.offset);
+        slot.isRead = bytes !== undefined;
+      }
+    }
+    const others = slots.filter(({ isRead }) => !isRead);
+    await inParallel(others, READS_AT_ONCE, async (slot) => {
       const into = plain.subarray(slot.offset, slot.offset + slot.one.block[2]);
       slot.isRead = await this.#read(slot.one.block, 0, into);
     });

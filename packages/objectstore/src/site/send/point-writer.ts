@@ -18,7 +18,7 @@ import { BLOCK_PREFIXES, blocksIn } from '../../om/site/carried.js';
 import { storeUsageOf } from '../../om/state/buckets.js';
 import { countersOf } from '../../om/state/counters.js';
 import { storeKeysOf } from '../../om/state/keyring.js';
-import { type LastPoint, NOTES } from '../../om/state/site-tables.js';
+import { type LastPoint, LEFT_OUT, NOTES, type Place } from '../../om/state/site-tables.js';
 import { BUCKETS } from '../../om/state/tables.js';
 import type { LackingObjects } from '../../rpc/api/site-api.js';
 import { exportRows } from '../exported-rows.js';
@@ -34,10 +34,10 @@ import type { Copy } from '../format/copy.js';
 import { FileTable } from '../format/file-table.js';
 import { MAX_NAMED_KEYS, nameRows, ownersOf, type Scan } from '../format/key-names.js';
 import { pointNamed } from '../format/names.js';
-import { unlessDamaged } from '../format/points.js';
 import { flat, indexOf, type Read, type Session, storedPages } from '../session.js';
-import { changedPages, dropUnusedNotes } from './notes.js';
-import type { Outlet } from './outlet.js';
+import { withoutLeftOut } from './left-out.js';
+import { changedBlockPages, changedPages, dropUnusedNotes } from './notes.js';
+import { BasePacks, type Outlet } from './outlet.js';
 import { Packer, type Usable } from './packer.js';
 
 /** Deflating a file of rows takes the main thread a few milliseconds. */
@@ -76,6 +76,8 @@ class RowsFiles {
         if (typeof place === 'string') continue;
         for (const { pack, start, end } of piecesOf(place)) this.packs.add(pack, end - start);
       }
+      // The rows of one file are in the order of their keys.
+      if (this.#texts.length > 0 && key <= this.#keys[1]) await this.#endFile();
       const text = JSON.stringify(row);
       this.#keys = [this.#texts.push(text) === 1 ? key : this.#keys[0], key];
       this.#characters += text.length;
@@ -116,7 +118,10 @@ export class PointWriter {
   /** Undefined for a base. */
   readonly #parent: LastPoint | undefined;
   readonly #startedMs: number;
-  #isUsable: Usable = () => true;
+  /** The point may name a place that is intact. */
+  #isIntact: Usable = () => false;
+  /** A block is sent unless its place is intact and stays. */
+  #stays: Usable = () => false;
   #sizes = new FileTable();
 
   constructor(outlet: Outlet, copy: Copy, parent: LastPoint | undefined) {
@@ -130,37 +135,46 @@ export class PointWriter {
   }
 
   async write(): Promise<void> {
-    if (this.#parent === undefined) await this.#prepareBase();
+    const former = await this.#outlet.basePacks(this.#copy);
+    if (this.#parent === undefined) await this.#prepareBase(former);
+    else {
+      this.#isIntact = (place) => piecesOf(place).every(({ pack }) => former?.keeps(pack));
+      this.#stays = this.#isIntact;
+    }
     if (await this.#writePinned(PINNED_MS)) return;
     const { host, deps } = this.#session;
     for (let pass = 0; pass < MAX_UNPINNED_PASSES; pass++) {
       const startedMs = deps.runtime.clock.nowMs();
-      await this.#sendBlocks(changedPages(host.read, this.notesIndex), false);
+      await this.#sendBlocks(host.read, changedBlockPages(host.read, this.notesIndex));
       if (deps.runtime.clock.nowMs() - startedMs < PINNED_MS) break;
     }
     await this.#writePinned(Number.POSITIVE_INFINITY);
   }
 
   /** A base relies on no pack that is not listed, so it repairs and compacts the copy. */
-  async #prepareBase(): Promise<void> {
+  async #prepareBase(former: BasePacks | undefined): Promise<void> {
     const [session, copy, { ids }] = [this.#session, this.#copy, this.#outlet];
     const { host, site } = session;
-    const former = site.base && (await copy.readPoint(site.base).catch(unlessDamaged));
-    const unwanted = new FileTable().addAll(former?.sparsePacks ?? []);
-    for (const pack of site.corruptPacks ?? []) unwanted.add(pack);
+    const corrupt = new Set(site.corruptPacks);
     const sizes = await copy.sizes('packs/');
     this.#sizes = sizes;
-    this.#isUsable = (place) =>
+    this.#isIntact = (place) =>
       ids.isFresh(place[1]) ||
       piecesOf(place).every(
-        ({ pack, end }) => sizes.get(pack) >= storedSizeOf(end) && !unwanted.has(pack),
+        ({ pack, end }) =>
+          sizes.get(pack) >= storedSizeOf(end) &&
+          !corrupt.has(pack) &&
+          former?.keeps(pack) !== false,
       );
+    // A block that the store cannot read any more keeps its sparse pack, which has its last copy.
+    const isSparse = (place: Place) => piecesOf(place).some(({ pack }) => former?.sparse.has(pack));
+    this.#stays = (place) => this.#isIntact(place) && !isSparse(place);
     for (let pass = 0; pass < MAX_UNPINNED_PASSES; pass++) {
       await dropUnusedNotes(session);
       await session.log('startNotes', {});
       this.notesIndex = host.read(indexOf);
       this.leftBytes = host.read(storeUsageOf).bytes;
-      await this.#sendBlocks(storedPages(host.read, BLOCK_PREFIXES), false);
+      await this.#sendBlocks(host.read, storedPages(host.read, BLOCK_PREFIXES));
       this.leftBytes = 0;
       if (host.read((rows) => this.#hasNotes(rows))) return;
     }
@@ -170,16 +184,17 @@ export class PointWriter {
     return (rows.get(NOTES, '')?.fromIndex ?? Number.POSITIVE_INFINITY) <= this.notesIndex;
   }
 
-  async #sendBlocks(pages: AsyncIterable<Row[]>, isPinned: boolean, limitMs = Infinity) {
+  /** With `limitMs`, the rows are those of a pinned view. */
+  async #sendBlocks(read: Read, pages: AsyncIterable<Row[]>, limitMs?: number) {
     const { clock } = this.#session.deps.runtime;
-    const endMs = clock.nowMs() + limitMs;
-    const packer = new Packer(this.#outlet, this.#copy, this.#isUsable, isPinned);
+    const endMs = clock.nowMs() + (limitMs ?? Number.POSITIVE_INFINITY);
+    const packer = new Packer(this.#outlet, this.#copy, this.#stays, limitMs !== undefined);
     const onBlock = (bytes: number): void => {
       if (this.leftBytes) this.leftBytes = Math.max(0, this.leftBytes - bytes);
       if (clock.nowMs() > endMs) throw new TooManyBlocks();
     };
     try {
-      for await (const page of pages) {
+      for await (const page of withoutLeftOut(read, pages)) {
         await packer.add(page, onBlock);
         await this.#session.step();
       }
@@ -203,11 +218,14 @@ export class PointWriter {
       if (!hasNotes && this.#parent !== undefined) {
         throw new StoreError('Unavailable', 'too many rows have changed, so a base is written');
       }
+      if (view.get(LEFT_OUT, '')?.from !== undefined) {
+        throw new StoreError('Unavailable', 'other buckets are left out now, so a base is written');
+      }
       try {
         const pages = hasNotes
-          ? changedPages(read, this.notesIndex)
+          ? changedBlockPages(read, this.notesIndex)
           : storedPages(read, BLOCK_PREFIXES);
-        await this.#sendBlocks(pages, true, limitMs);
+        await this.#sendBlocks(read, pages, limitMs);
       } catch (error) {
         if (error instanceof TooManyBlocks) return false;
         throw error;
@@ -219,8 +237,12 @@ export class PointWriter {
     });
   }
 
-  #pages(read: Read, prefixes?: readonly string[]): AsyncIterable<Row[]> {
-    return this.#parent ? changedPages(read, this.#parent.index) : storedPages(read, prefixes);
+  async *#pages(read: Read, prefixes?: readonly string[]): AsyncIterable<Row[]> {
+    const parent = this.#parent;
+    const pages = parent ? changedPages(read, parent) : storedPages(read, prefixes);
+    for await (const page of withoutLeftOut(read, pages)) {
+      yield parent ? page : page.filter(([, row]) => row !== undefined);
+    }
   }
 
   async #sendRows(view: Reader) {
@@ -237,7 +259,7 @@ export class PointWriter {
     try {
       for await (const page of this.#pages(read)) {
         const rows = await host.read((latest) =>
-          exportRows(page, host.keyring, [view, latest], this.#isUsable),
+          exportRows(page, host.keyring, [latest, view], this.#isIntact),
         );
         const keys = rows
           .filter(([key, row]) =>
@@ -275,6 +297,7 @@ export class PointWriter {
 
   #headerOf(view: Reader, timeMs: number, rows: RowsFiles, lacking?: LackingObjects): PointHeader {
     const { openKeys, leases, deadlines, freedBlocks, ...counters } = countersOf(view);
+    counters.multipartUploads -= view.get(LEFT_OUT, '')?.uploads ?? 0;
     const sparse = new FileTable();
     for (const pack of this.#parent ? [] : rows.packs.ids()) {
       if (2 * storedSizeOf(rows.packs.get(pack)) < this.#sizes.get(pack)) sparse.add(pack);
@@ -308,6 +331,8 @@ export class PointWriter {
     const { timeMs, index, rows, lacking } = header;
     const notes = view.get(NOTES, '')?.total ?? 0;
     const facts = { number: own.number, file, parent, index, timeMs, rows, notes, lacking };
-    await this.#session.log('completePoint', { point: { ...facts, startedMs: this.#startedMs } });
+    const point = { ...facts, startedMs: this.#startedMs, lastId: header.counters.lastId };
+    await this.#session.log('completePoint', { point });
+    if (parent === 0) this.#outlet.base = new BasePacks(point, header);
   }
 }

@@ -13,6 +13,7 @@ import { historyAfter } from '../format/names.js';
 import { unlessDamaged } from '../format/points.js';
 import { indexOf, Rounds, Scope, type Session } from '../session.js';
 import { Audit } from './audit.js';
+import { leaveOut } from './left-out.js';
 import { dropNotes, dropUnusedNotes } from './notes.js';
 import { Outlet } from './outlet.js';
 import { PointWriter } from './point-writer.js';
@@ -71,6 +72,7 @@ export class Sender {
     const session = this.#session;
     const { host } = session;
     if (session.site.clusterId !== host.clusterId) throw restored();
+    await leaveOut(session, session.site.settings.except ?? []);
     if (this.#background?.base === undefined) await dropUnusedNotes(session);
     if (isAsked) this.#outlet.unreadable.clear();
     const askedIndex = host.read(indexOf);
@@ -127,9 +129,12 @@ export class Sender {
     }
     const points = await copy.points(history, last?.number);
     if ((points.at(-1)?.number ?? 0) > session.site.lastNumber) throw diverged();
-    if (last !== undefined && !points.some(({ file }) => file === last.file)) {
-      const isThere = (await copy.readPoint(last).catch(unlessDamaged)) !== undefined;
-      if (!isThere) await session.log('patchSite', { unset: ['last', 'completeMs'] });
+    if (last === undefined) return copy;
+    const isThere =
+      points.some(({ file }) => file === last.file) ||
+      (await copy.readPoint(last).catch(unlessDamaged)) !== undefined;
+    if (!isThere || (await this.#outlet.basePacks(copy)) === undefined) {
+      await session.log('patchSite', { unset: ['last', 'completeMs'] });
     }
     return copy;
   }
@@ -154,7 +159,8 @@ export class Sender {
     const sinceFailureMs =
       deps.runtime.clock.nowMs() - (this.#backgroundFailure?.atMs ?? -Infinity);
     if (sinceFailureMs < Math.min(RETRY_MS, site.settings.keepMs / 8)) return;
-    const isSampleDue = Math.abs(host.now() - (site.sampledMs ?? site.sinceMs)) >= DAY_MS;
+    const sinceSampleMs = Math.abs(host.now() - (site.sampledMs ?? site.sinceMs));
+    const isSampleDue = sinceSampleMs >= Math.min(DAY_MS, site.settings.keepMs);
     const isAudited = site.auditedBase === site.base?.file;
     // An audit that fails again and again must not keep bases from being written.
     if (isBaseDue(site, host.now()) && (isAudited || this.#backgroundFailure !== undefined)) {

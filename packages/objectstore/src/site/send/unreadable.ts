@@ -23,6 +23,7 @@ export class Unreadable {
   }
 
   isDue(block: StoredBlock): boolean {
+    if (this.#blocks.size === 0) return true;
     const nowMs = this.#clock.nowMs();
     const container = this.#containers.get(block[0]);
     if (container && container.count >= FAILURES_OF_CONTAINER) {

@@ -304,6 +304,10 @@ test('a flipped bit costs the objects of its segment, and both sides name them',
   assert.deepEqual([lacking?.keys, completeMs], [['data/a-single', 'data/c-list'], undefined]);
   assert.deepEqual(await restored.client.getBytes('data', 'b-whole'), bytesOf(65_536, 'b'));
   assert.deepEqual(await codesOf(restored), ['SiteLacksObjects']);
+  const drill = await world.start('drill');
+  await drill.client.admin.site.follow(world.access);
+  const promotion = await drill.client.admin.site.promote({ detaches: true });
+  assert.deepEqual([promotion.lacking, promotion.completeMs], [lacking, undefined]);
 
   for (const at of [100, 3.5 * 65_536]) world.flip(pack!, at);
   assert.equal((await restored.client.admin.site.follow(world.access)).lacking, undefined);

@@ -29,7 +29,12 @@ const TESTED: readonly (readonly [Row, story: string])[] = [
     'a target that hangs',
   ],
   [
-    ['site, exact: later notes are dropped', COMMANDS, 'index <= upToIndex', 'true'],
+    [
+      'site, exact: later notes are dropped',
+      COMMANDS,
+      'numberKey(upToIndex + 1)',
+      'numberKey(2 ** 50)',
+    ],
     'a former primary',
   ],
   [
@@ -98,6 +103,10 @@ const TESTED: readonly (readonly [Row, story: string])[] = [
       'true',
     ],
     'a lost pack',
+  ],
+  [
+    ['site, true: no file is read back', AUDIT, 'isSampled && random', 'false && random'],
+    'has rotted',
   ],
   [
     ['site, harmless: the notes have no limit', GUARD, 'total - covered > limit', 'false'],
@@ -183,12 +192,39 @@ const TESTED: readonly (readonly [Row, story: string])[] = [
     ],
     'a lost pack',
   ],
+  [
+    [
+      'site, exact: a point relies on a pack that its base does not name',
+      'site/send/outlet.ts',
+      'this.#named.has(pack)',
+      'true',
+    ],
+    'leaves a left-out bucket',
+  ],
+  [
+    [
+      'site, kept: a sparse pack is given up for a block that cannot be read',
+      WRITER,
+      '[latest, view], this.#isIntact',
+      '[latest, view], this.#stays',
+    ],
+    'last readable copy',
+  ],
+  [
+    [
+      'site, exact: a list that a copied bucket shares is not noted',
+      'om/site/left-out.ts',
+      '(await leftOutCount(tx, id)) > 0',
+      'false',
+    ],
+    'leaves a left-out bucket',
+  ],
 ];
 
 export const SITE_ROWS: readonly Row[] = TESTED.map(([row]) => row);
 
 export const SITE_EXCEPTIONS: readonly Exception[] = TESTED.map(([[title], story]) => ({
   mutant: `rule ${title}`,
-  reason: 'Drawn seeds have one store. The stories with two stores and a target find it.',
+  reason: 'Few drawn seeds have a copy. The stories with two stores and a target find it.',
   test: [STORIES, story, 'small pages'],
 }));

@@ -19,6 +19,7 @@ import { PLANNED_WORK } from './planned-work.js';
 import { PROCESS_FAULTS, START_FAULTS } from './process-faults.js';
 import { READ_FAULTS } from './read-errors.js';
 import { RESTORES } from './restores.js';
+import { SITE_FAULTS } from './site-faults.js';
 import { THREAD_FAULTS } from './thread-faults.js';
 import { UNTIMELY_WORK } from './untimely-work.js';
 
@@ -61,11 +62,12 @@ export const FAULTS_WITHOUT_DIRECTORY: readonly Fault[] = [
   ...CODING_FAULTS.filter(({ name }) => name.endsWith('a trailer')),
 ];
 
-/** They act on a node's threads, hosts, reads, sectors and links, wherever its metadata is. */
+/** They act on threads, hosts, reads, the copy, sectors and links, wherever the metadata is. */
 export const PART_FAULTS: readonly Fault[] = [
   ...THREAD_FAULTS,
   ...HOST_FAULTS,
   ...READ_FAULTS,
+  ...SITE_FAULTS,
   ...SECTOR_FAULTS,
   ...LINK_FAULTS,
   ...CHECKED_LINK_FAULTS,

@@ -2,6 +2,7 @@ import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import { commands } from './commands.js';
 import { containerMoves } from './container-moves.js';
+import { copiedPoints } from './copied-points.js';
 import { countedReplicas } from './counted-replicas.js';
 import { fencedDrafts } from './drafts.js';
 import { acknowledgedBlocks, heartbeats, identities } from './durable-promises.js';
@@ -106,6 +107,7 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   independentBackups,
   restoredRows,
   readableRows,
+  copiedPoints,
   trueStatus,
   stopGate,
   nodes,

@@ -54,6 +54,20 @@ export class Model {
     );
   }
 
+  /** Copies an object of another bucket, which has these bytes, to the same key. */
+  copy(store: ObjectStore, bucket: string, key: string, bytes: Buffer): Promise<void> {
+    const to = { volume: 's3v', bucket: BUCKET, key };
+    return this.#change(
+      (objects) => objects.set(key, bytes),
+      () =>
+        store.admin.cluster.om.call('copyKey', {
+          ...to,
+          source: { ...to, bucket },
+          owner: 'admin',
+        }),
+    );
+  }
+
   delete(store: ObjectStore, key: string): Promise<void> {
     return this.#change(
       (objects) => objects.delete(key),

@@ -12,6 +12,8 @@ export interface StoredFile {
 
 export type TargetState = 'well' | 'down' | 'hanging' | 'flaky' | 'slow' | 'late';
 
+export const TARGET_FAULTS: readonly TargetState[] = ['down', 'hanging', 'flaky', 'slow', 'late'];
+
 export interface TargetWatch {
   /** The file is durable now. */
   onPut(name: string): void;

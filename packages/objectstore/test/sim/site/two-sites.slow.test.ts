@@ -1,16 +1,15 @@
 /** The guarantees of the copy at another site (spec: O-200 to O-210). */
 import '../scenario.js';
 import assert from 'node:assert/strict';
+import type { DiskFaults } from 'kontiki/internal/simulator';
 import { loopSize } from '#src/common/loop-size.js';
 import type { Database } from '#src/db/database.js';
 import type { Table } from '#src/db/types.js';
 import { CHANGED, COPIED, FETCHED, STAGED } from '#src/om/state/site-tables.js';
 import { ACCESS } from './judge.js';
 import { BUCKET, SECRET } from './model.js';
-import type { TargetState } from './target.js';
+import { TARGET_FAULTS } from './target.js';
 import { KEEP_MS, type Site, type TwoSites, twoSites } from './two-sites.js';
-
-const TARGET_FAULTS: readonly TargetState[] = ['down', 'hanging', 'flaky', 'slow', 'late'];
 
 async function fault({ run, target, judge, first, second }: TwoSites): Promise<void> {
   const { random } = run;
@@ -145,7 +144,8 @@ twoSites('a target that hangs delays no client, and nothing piles up for it', {}
     await model.delete(first.store, `${SECRET}-${n}`);
   }
   await model.put(first.store, SECRET);
-  assert.ok((await rowsIn(CHANGED)) <= loopSize(4_000_000, 400));
+  // Each row lists at least two keys.
+  assert.ok((await rowsIn(CHANGED)) <= loopSize(4_000_000, 400) / 2);
   await run.sleep(125_000);
   const { site, om } = await first.store.admin.status();
   assert.match(`${site?.failure}`, /has not answered for 2 minutes/);
@@ -307,3 +307,64 @@ twoSites(
     assert.equal(target.requests - before, 5);
   },
 );
+
+twoSites(
+  'an object that leaves a left-out bucket is sent, also if its pack has expired',
+  {},
+  async (world) => {
+    const { model, judge, target, cluster, first } = world;
+    await world.set();
+    await first.store.createBucket('cache');
+    const bytes = Buffer.alloc(540_000, SECRET);
+    await first.store.put('cache', 'large', bytes);
+    await first.site.sync();
+    await world.set({ except: ['cache'] });
+    await cluster.until('the expiry', () => target.names('packs/').length === 0);
+    await model.copy(first.store, 'cache', 'large', bytes);
+    await first.site.sync();
+    assert.deepEqual(judge.points.at(-1)?.states, [model.states.length - 1]);
+  },
+);
+
+twoSites(
+  'a sparse pack stays while it has the last readable copy of a block',
+  {},
+  async (world) => {
+    const { run, model, judge, first } = world;
+    const [node] = first.nodes;
+    await first.store.createBucket(BUCKET);
+    for (const key of ['a', 'b', 'c']) await model.put(first.store, key);
+    await run.sleep(6000);
+    await world.set();
+    await first.site.sync();
+    for (const key of ['a', 'b']) await model.delete(first.store, key);
+    const fails: DiskFaults = ({ operation, path }) =>
+      operation === 'read' && path.includes('.pack') ? 'EACCES' : undefined;
+    for (const volume of node!.machine.blockVolumes) volume.faults.add(fails);
+    await run.sleep(8 * KEEP_MS);
+    assert.equal((await first.site.sync()).lacking, undefined);
+    assert.deepEqual(judge.points.at(-1)?.states, [model.states.length - 1]);
+    await assert.rejects(first.store.getBytes(BUCKET, 'c'));
+  },
+);
+
+twoSites('the read-back finds a pack that has rotted, and it is sent again', {}, async (world) => {
+  const { run, model, judge, target, first } = world;
+  await world.set();
+  for (let n = 0; n < 40; n++) {
+    await model.put(first.store, `${SECRET}-${n}`, n % 20 === 0);
+    await run.sleep(300);
+    await first.site.sync();
+  }
+  await run.sleep(KEEP_MS);
+  const rotten = target.names('packs/');
+  for (const name of rotten) {
+    judge.lost.add(name);
+    target.files.get(name)!.bytes[20]! ^= 1;
+  }
+  const before = new Set(target.names(''));
+  // Each read-back takes a hundredth of the files.
+  while (!(await first.site.status())?.verification?.damagedFiles) await run.sleep(1000);
+  await world.sync(first);
+  assert.ok(target.names('packs/').some((name) => !before.has(name)));
+});

@@ -127,6 +127,12 @@ export class S3Endpoint implements Endpoint {
     await this.#send('DELETE', name);
   }
 
+  /** Resolves to the status, which is 501 for a folder. */
+  async forceDelete(name: string): Promise<number> {
+    const options = { headers: { 'x-minio-force-delete': 'true' }, expected: 'NotImplemented' };
+    return (await this.#send('DELETE', name, options)).status;
+  }
+
   async list(bucket: string): Promise<string[]> {
     const { body } = await this.#send('GET', `${bucket}?list-type=2`);
     return texts(`${body}`, 'Key').map((key) => `${bucket}/${key}`);
