@@ -106,17 +106,17 @@ async function useSelection({ page, press, see, submit, inspect, client }) {
   await page.getByRole('link', { name: 'trip/' }).click();
   await page.getByLabel('Select a.txt').check();
   await inspect('deleted');
+  assert.equal(await page.getByText('Finished: 2 deleted').count(), 0);
   for (const [name, key] of [
     ['1 selected', 'a.txt'],
     ['day/', 'day/b.txt'],
   ]) {
-    await press('Close the progress');
     await press(`Undelete ${name}`);
     await submit();
     await see('Finished: 1 undeleted');
     assert.equal(`${await client.getBytes('files', `home/trip/${key}`)}`, key);
+    await press('Close the progress');
   }
-  await press('Close the progress');
 }
 
 async function editObject({ page, press, see, submit, inspect, show, client }) {

@@ -6,6 +6,9 @@ import type { ObjectStore } from '../client/object-store.js';
 import { DEFAULT_PORT } from '../model/address.js';
 import { addTlsOptions } from './arguments.js';
 
+/** The message with which a signal ends a command. */
+export const INTERRUPTED = 'interrupted';
+
 /** How long an interrupted command may take to end by itself. */
 const CLEAN_UP_MS = 2000;
 
@@ -42,7 +45,7 @@ export async function withStore(
   const { signal } = controller;
   // `status` and others call every node at once.
   setMaxListeners(0, signal);
-  const stopListening = onStopSignal(() => controller.abort(new CliError('interrupted')));
+  const stopListening = onStopSignal(() => controller.abort(new CliError(INTERRUPTED)));
   try {
     await using store = await ObjectStore.connect(flags.node, { tls: tlsOf(flags), signal });
     await Promise.race([body(store, signal), afterGrace(signal)]);

@@ -83,10 +83,6 @@ export async function readDeclarations(path: string): Promise<Declarations> {
         provider[field] = resolve(dirname(path), provider[field]);
     }
   }
-  if (declared['site'] !== undefined) {
-    const { declaredSiteOf } = await import('./site/declared-site.js');
-    declared['site'] = declaredSiteOf(declared['site'], path);
-  }
   return declared;
 }
 

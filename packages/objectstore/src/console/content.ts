@@ -93,6 +93,9 @@ export class Content {
   /** S3 has no rename, so it takes the rights of a copy and a deletion, and has their effects. */
   async rename({ to, ...name }: ObjectName & { readonly to: string }): Promise<void> {
     const { key } = name;
+    if (to.endsWith('/') && !key.endsWith('/')) {
+      throw new StoreError('InvalidName', `${to} is the name of a folder: add that of the file`);
+    }
     const found = await this.#access.open('DeleteObject', name);
     const copy = this.#authorizeCopy(found, name, to, { ifNoneMatch: ['*'] });
     if ((await this.#access.lookUp({ ...name, key: to })).object !== undefined) {

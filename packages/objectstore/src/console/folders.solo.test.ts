@@ -93,12 +93,13 @@ test('a rename takes the rights to both names, and replaces nothing', async () =
     ['a', 'b'],
     ['a', 'a'],
     ['a', 'f/secret'],
+    ['a', 'folder/'],
     ['f/secret', 'c'],
     ['none', 'c'],
   ];
   assert.deepEqual(
     await Promise.all(refused.map((names) => rename(...names))),
-    [409, 409, 403, 403, 404],
+    [409, 409, 403, 400, 403, 404],
   );
   assert.equal(await rename('a', 'g/h/a'), 200);
   assert.equal(`${await client.getBytes('names', 'g/h/a')}`, 'a');

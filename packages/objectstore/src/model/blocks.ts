@@ -47,6 +47,9 @@ export interface AllocatedBlock extends BlockId {
   readonly pipeline: Pipeline;
 }
 
+/** The `commitSequenceId` of a block that was restored from a copy which lacked its bytes. */
+export const NEVER_WRITTEN = Number.MAX_SAFE_INTEGER;
+
 /** A committed block, of which a key uses the first `length` bytes. */
 export interface BlockRef extends BlockId {
   /** In bytes. */

@@ -2,7 +2,6 @@
 import * as v from 'valibot';
 import type { SiteAccess, SiteJob } from '../rpc/api/site-api.js';
 import { count, parser } from '../rpc/control/parse.js';
-import { isHistory } from './format/names.js';
 
 const DAY_MS = 86_400_000;
 
@@ -52,7 +51,10 @@ const choice = v.pipe(
     atMs: between(0, 2 ** 47, 'a time since 1970'),
     delayMs: between(1000, 3650 * DAY_MS, 'from 1 second to 3650 days'),
     history: v.optional(
-      v.pipe(v.string(), v.check(isHistory, 'it must be a name from `site points`')),
+      v.pipe(
+        v.string(),
+        v.regex(/^\d{4}(-[0-9a-f]{12})?$/, 'it must be a name from `site points`'),
+      ),
     ),
   }),
   v.check(
@@ -77,5 +79,8 @@ const job = v.variant('kind', [
 export const parseJob = parser<{ token: string; job: SiteJob }>(v.object({ token: text(64), job }));
 
 export const parseProbe = parser<{ access: SiteAccess; file: string }>(
-  v.object({ access, file: matching(/^(format|probes\/[\w-]{1,64})$/, 'the name of a probe') }),
+  v.object({
+    access,
+    file: matching(/^(format|format-spare|probes\/[\w-]{1,64})$/, 'the name of a probe'),
+  }),
 );

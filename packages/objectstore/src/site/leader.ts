@@ -18,7 +18,13 @@ import {
   SITE_ROLE,
   type SiteRow,
 } from '../om/state/site-tables.js';
-import type { Promotion, SiteJob, SiteJobReply, SiteStatus } from '../rpc/api/site-api.js';
+import type {
+  Promotion,
+  SiteDescription,
+  SiteJob,
+  SiteJobReply,
+  SiteStatus,
+} from '../rpc/api/site-api.js';
 import { upgradeNeeded } from '../rpc/api/upgrade.js';
 import type { ControlRequest } from '../rpc/control/control-protocol.js';
 import { dropLeftovers, Follower, lackingOf } from './follow/follower.js';
@@ -75,13 +81,17 @@ export class Leader implements SiteLeader {
     await this.#work?.ended;
   }
 
-  async handle({ method, args }: ControlRequest): Promise<SiteJobReply | { site?: unknown }> {
-    if (method === 'describeSite') return { site: this.#status() };
+  async handle({ method, args }: ControlRequest): Promise<SiteJobReply | SiteDescription> {
+    if (method === 'describeSite') {
+      const isDetached = this.#host.read((rows) => rows.get(SITE_ROLE, '')) === 'detached';
+      return { site: this.#status(), ...(isDetached && { isDetached }) };
+    }
     const { token, job } = parseJob(args);
     if (this.#host.level() < SITE_LEVEL) throw upgradeNeeded('om', 'a copy at another site');
+    const isNew = !this.#jobs.has(token);
     const running = this.#jobs.get(token) ?? this.#start(token, job);
     const outcome = await within(this.#deps.runtime, REPLY_MS, running);
-    if (outcome === undefined) return { isDone: false, site: this.#status() };
+    if (outcome === undefined) return { isDone: false, isNew, site: this.#status() };
     if (!('error' in outcome)) return { isDone: true, site: this.#status(), ...outcome };
     const { error } = outcome;
     if (!isStoreError(error, 'Unavailable')) throw error;

@@ -16,7 +16,7 @@ import type { Promotion, SiteAccess, SiteJob, SiteSettings } from '../rpc/api/si
 import { lackingOf } from './follow/follower.js';
 import { requireMasterKey } from './follow/stager.js';
 import { type Connection, Copy } from './format/copy.js';
-import { FORMAT_FILE, randomName } from './format/names.js';
+import { randomName } from './format/names.js';
 import { PointRows } from './format/point-rows.js';
 import { chainOf, choosePoint, requirePoint, timeText, unlessDamaged } from './format/points.js';
 import { type ProbeMember, probeMembers, probeTarget, requireEmpty } from './probe.js';
@@ -81,6 +81,12 @@ export class SetUp {
     return await this.#connect(access, async (connection) => {
       const found = await Copy.find(connection);
       if (found === undefined) await requireEmpty(connection);
+      if (found === undefined && access.url === site?.url && !job.takesOver) {
+        const next =
+          'Check that its drive or share is mounted. If the copy is lost, --yes starts a new ' +
+          'one there, and sends everything again';
+        throw needsYes(`this store's copy at ${access.url} has vanished`, next);
+      }
       const latest = (await found?.histories())?.at(-1);
       const continues = found !== undefined && (await this.#canContinue(found, latest));
       if (!continues && role === 'retired') {
@@ -111,8 +117,9 @@ export class SetUp {
       const rows = await PointRows.open(copy, chainOf(points, point));
       for await (const _ of rows.scan([KEYRING.prefix])) await requireMasterKey(this.#host);
       const hasOwnRows = await this.#checkDiscard(copy, job, rows.header.timeMs);
-      await probeMembers(this.#host, (one) => this.#deps.probeMember(one, access, FORMAT_FILE));
-      const follows = choice.atMs === undefined ? choice : { ...choice, history: point.history };
+      await probeMembers(this.#host, (one) => this.#deps.probeMember(one, access, copy.formatFile));
+      const isFixed = (choice.atMs ?? choice.history) !== undefined;
+      const follows = isFixed ? { ...choice, history: point.history } : choice;
       const former = this.#site;
       const { applied, completeMs } =
         former?.copyId === copy.id ? former : ({} as Partial<SiteRow>);
@@ -141,7 +148,11 @@ export class SetUp {
     const completeMs = lacking ? undefined : (applied?.timeMs ?? site.completeMs);
     const except = applied?.settings.except;
     return [
-      { ...change, role: detaches ? 'detached' : 'primary', site: detaches ? undefined : row },
+      {
+        ...change,
+        role: detaches ? 'detached' : 'primary',
+        site: detaches ? undefined : { ...row, lacking },
+      },
       { completeMs, lacking, except, isFrozen: isEarlier, revivedKeys },
     ];
   }
@@ -223,9 +234,13 @@ export class SetUp {
     if (lockUntilMs !== undefined && this.#host.isTimeInDoubt()) {
       throw refusal("the store's time is in doubt", 'Settle it first: see `status`');
     }
-    await copy.writeFormat({ lockUntilMs, label: copy.id });
-    if ((await Copy.open(connection)).id === copy.id) return copy;
-    throw refusal('another store has begun a copy there at the same time', 'Name another URL');
+    const options = { lockUntilMs, label: copy.id };
+    await copy.writeFormat(options);
+    if ((await Copy.open(connection)).id !== copy.id) {
+      throw refusal('another store has begun a copy there at the same time', 'Name another URL');
+    }
+    await copy.repairFormat(options);
+    return copy;
   }
 
   async #canContinue(copy: Copy, latest: string | undefined): Promise<boolean> {
@@ -244,8 +259,11 @@ export class SetUp {
     const [host, site, role] = [this.#host, this.#site, this.#role];
     if (host.read(countersOf).buckets === 0) return site?.hasOwnRows ?? role === 'retired';
     if (site?.copyId !== copy.id) {
-      const next = 'Follow it with a store that has no buckets';
-      throw refusal(`this store has buckets that are not from the copy at ${job.access.url}`, next);
+      const problem =
+        role === 'detached'
+          ? 'this store was promoted for a drill, so its buckets may have writes of their own'
+          : `this store has buckets that are not from the copy at ${job.access.url}`;
+      throw refusal(problem, 'Follow the copy with a store that has no buckets');
     }
     const isSaved =
       role === 'standby' ||

@@ -220,6 +220,7 @@ const ADVICE: { readonly [Code in FindingCode]: Advice<Code> } = {
   SiteLacksObjects: healed,
   SiteDamaged: healed,
   SiteLockBehind: healed,
+  SiteDetached: healed,
   SiteRetired: healed,
   WebhookBehind: healed,
   WebhookFull: healed,

@@ -95,6 +95,8 @@ const OTHERS = [
   'damaged node restored',
   'reconciled log checked',
   'all space freed',
+  'site: point compared with the OM',
+  'site: point without a bucket',
   'leaked block freed',
   'lost key dismissed',
   'unaccounted path removed',

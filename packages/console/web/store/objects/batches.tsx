@@ -5,6 +5,7 @@ import { ApiError, bearer, reload, request, toApiError } from '../../api.js';
 import { Button, IconButton, Name, SCROLLABLE } from '../../components/basics.js';
 import { Check, dialog, Field, textOf } from '../../components/dialog.js';
 import { count, plural } from '../../format.js';
+import { route } from '../../router.js';
 import { Shared, useShared } from '../../state.js';
 
 const MAX_SHOWN = 50;
@@ -163,7 +164,7 @@ export function undeleteAll(bucket: string, paths: readonly string[]): void {
   });
 }
 
-/** Stays while the user moves between pages. */
+/** While it runs, and after a failure, it stays when the user moves between pages. */
 export function BatchTray() {
   const shown = useShared(batch);
   if (shown === undefined) return null;
@@ -205,4 +206,8 @@ export function BatchTray() {
 }
 
 bearer.subscribe(() => batch.set(undefined));
+// On another page, the report of a success would only cover the buttons there.
+route.subscribe(() => {
+  if (batch.value?.state === 'Finished' && batch.value.failed === 0) batch.set(undefined);
+});
 addEventListener('beforeunload', (event) => isActive() && event.preventDefault());

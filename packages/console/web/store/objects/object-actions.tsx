@@ -92,7 +92,8 @@ export function remove(target: Target, bucket: VisibleBucket, isMarker = false):
 
 export function rename({ bucket, key }: Target, { versioning }: VisibleBucket): void {
   const run = async (fields: FormData) => {
-    const to = String(fields.get('to'));
+    const typed = String(fields.get('to'));
+    const to = typed.endsWith('/') ? typed + splitKey(key)[1] : typed;
     await request('POST', 'store/object', { body: { action: 'rename', bucket, key, to } });
     location.hash = link('object', { bucket, key: to });
     return `Renamed ${key} to ${to}`;
@@ -106,6 +107,7 @@ export function rename({ bucket, key }: Target, { versioning }: VisibleBucket): 
           its shared links.
           {versioning && ' Its versions stay under the old name, with their locks.'}
         </p>
+        <p>A name that ends in a slash moves the object into that folder.</p>
         <Field label="New name, with its folders" name="to" value={key} />
       </>
     ),

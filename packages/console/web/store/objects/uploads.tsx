@@ -1,5 +1,6 @@
 import { Bar, Button, IconButton, Name, SCROLLABLE } from '../../components/basics.js';
 import { bytes, count } from '../../format.js';
+import { route } from '../../router.js';
 import { useShared } from '../../state.js';
 import { splitKey } from './object-actions.js';
 import {
@@ -49,7 +50,13 @@ function Row({ upload }: { upload: Upload }) {
   );
 }
 
-/** Stays while the user moves between pages. */
+// On another page, the report of a success would only cover the buttons there.
+route.subscribe(() => {
+  const queue = uploads.value;
+  if (!isBusy(queue) && !queue.problem && inState('failed', 'exists').length === 0) cancelAll();
+});
+
+/** While it runs, and after a failure, it stays when the user moves between pages. */
 export function UploadTray() {
   const queue = useShared(uploads);
   const { sources, total, done, skipped, problem } = queue;

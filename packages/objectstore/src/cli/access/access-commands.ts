@@ -7,7 +7,7 @@ import { bucketPolicyText } from '../../model/access/named-policies.js';
 import { pairs } from '../arguments.js';
 import { type ClientFlags, clientCommand, withStore } from '../client-command.js';
 import { printJson, printLine, printResult, printWarning } from '../output.js';
-import { readDeclarations, readPolicyFile } from '../text-files.js';
+import { readPolicyFile } from '../text-files.js';
 import { printFlaws } from './policy-flaws.js';
 import { addProviderCommands } from './provider-commands.js';
 import { addWebhookCommands } from './webhook-commands.js';
@@ -34,7 +34,8 @@ export function addAccessCommands(program: Command): void {
   )
     .argument('<file>', 'YAML or JSON')
     .action(async (file: string, flags: ClientFlags) => {
-      const declared = await readDeclarations(file);
+      const { readDeclaredFile } = await import('../site/declared-site.js');
+      const declared = await readDeclaredFile(file);
       await withStore(flags, async ({ admin }) => {
         const changed = await admin.declare(declared, { onWarning: printWarning });
         printResult<'declare'>(

@@ -13,7 +13,8 @@ import { directoryIn } from '../../node/config/ozone-properties.js';
 import type { Founding } from '../../node/startup/bootstrap.js';
 import type { StoreNode } from '../../node/store-node.js';
 import { ROLE_NAMES, type RoleName } from '../../rpc/api/node-api.js';
-import { masterKeysIn, readDeclarations, readTextFile } from '../text-files.js';
+import { readDeclaredFile } from '../site/declared-site.js';
+import { masterKeysIn, readTextFile } from '../text-files.js';
 import { type AuditFlags, auditOptionsOf } from './log-flags.js';
 import {
   ignoredVariables,
@@ -269,7 +270,7 @@ export async function declarationsOf(
     return [webhooks, buckets, providers].flat().length > 0
       ? { webhooks, buckets, providers }
       : undefined;
-  const file = await readDeclarations(flags.declare);
+  const file = await readDeclaredFile(flags.declare);
   checkDeclarations(file);
   const declared = new Set(file.providers?.map(({ name }) => name));
   for (const { name } of providers) if (declared.has(name)) logger.log('warn', overruledText(name));

@@ -1,4 +1,5 @@
 import { Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { nodeRuntime } from 'kontiki';
 import { badArgument, CliError, ExitCode, onStopSignal } from 'kontiki/cli';
@@ -8,7 +9,13 @@ import { Outgoing } from '../../node/outgoing/outgoing.js';
 import { machineFileSystem } from '../../rpc/file-system.js';
 import { Copy } from '../../site/format/copy.js';
 import { PointRows } from '../../site/format/point-rows.js';
-import { chainOf, type History, readHistories, requirePoint } from '../../site/format/points.js';
+import {
+  chainOf,
+  type History,
+  historyNamed,
+  readHistories,
+  requirePoint,
+} from '../../site/format/points.js';
 import { type CopiedObject, objectsOf } from '../../site/offline/objects.js';
 import { type DamagedPoint, verifyCopy } from '../../site/offline/verify.js';
 import { targetOpener } from '../../site/targets/open-target.js';
@@ -76,11 +83,11 @@ export function listPoints(url: string, flags: PointsFlags): Promise<void> {
   });
 }
 
-async function drop(copy: Copy, histories: readonly History[], name: string, flags: PointsFlags) {
-  const at = histories.findIndex((one) => one.name === name);
-  const history = histories[at];
-  if (history === undefined)
-    throw badArgument(`the copy has no history ${name}: see \`site points\``);
+async function drop(copy: Copy, histories: readonly History[], given: string, flags: PointsFlags) {
+  const names = histories.map((one) => one.name);
+  const name = historyNamed(names, given);
+  const at = names.indexOf(name);
+  const history = histories[at] as History;
   if (!histories.slice(at + 1).some(({ points }) => points.length > 0)) {
     throw badArgument(`${name} is the latest history with a point, and cannot be dropped`);
   }
@@ -110,6 +117,10 @@ export function verify(url: string, flags: VerifyFlags): Promise<void> {
       printLine(`The point of ${timeText(damaged.atMs)} in ${damaged.history} is damaged:`);
       for (const line of damaged.problems) printLine(`  ${line}`);
       for (const key of damaged.keys) printLine(`  it lacks ${key}`);
+      if (damaged.laterPoints === 0) return;
+      const { laterPoints, lastAtMs } = damaged;
+      const later = `${counted(laterPoints, 'later point')}, up to ${timeText(lastAtMs)}`;
+      printLine(`  and so are the points that build on it: ${later}`);
     };
     const verified = await verifyCopy(copy, {
       readsBytes: flags.bytes === true,
@@ -117,17 +128,30 @@ export function verify(url: string, flags: VerifyFlags): Promise<void> {
       onProgress: (done, total) => progress.show(`Checked ${done} of ${counted(total, 'point')}`),
     });
     progress.end();
-    const { points, rows, packs, readBytes, damagedPoints, isLatestWhole } = verified;
+    const { points, rows, packs, readBytes, damagedPoints, isLatestWhole, newestWhole } = verified;
     if (damagedPoints > 0 || !isLatestWhole) process.exitCode = ExitCode.FAILURE;
     const read = flags.bytes ? `, and read ${sizeText(readBytes)}` : '';
     const first = `${counted(points, 'point')}, ${counted(rows, 'row')}`;
     const amounts = `${first} and ${counted(packs, 'pack')}`;
-    const latest = isLatestWhole ? 'whole' : 'not whole';
+    const newest = newestWhole
+      ? `The newest whole is --at ${timeText(newestWhole.atMs)} --history ${newestWhole.history}`
+      : 'No point is whole';
+    const latest = isLatestWhole ? 'whole' : `not whole. ${newest}`;
     let result = `Damaged points: ${damagedPoints}. The latest is ${latest}`;
     if (damagedPoints === 0)
       result = points > 0 ? 'All are whole' : 'There is nothing to restore yet';
     printResult<'site verify'>(flags, { verified }, `Checked ${amounts}${read}. ${result}.`);
   });
+}
+
+const BY_ITSELF = 'give this key in place of the prefix, and - in place of the folder';
+
+async function printObject(objects: AsyncIterable<CopiedObject>, path: string, wanted: string) {
+  for await (const { key, bytes } of objects) {
+    if (key !== wanted || bytes === undefined) continue;
+    return await pipeline(bytes(), process.stdout, { end: false });
+  }
+  throw new CliError(`the point has no object ${path}. With -, give a whole key`);
 }
 
 export function getObjects(
@@ -137,20 +161,18 @@ export function getObjects(
   flags: GetFlags,
 ): Promise<void> {
   const { bucket, key: prefix } = parseKeyPath(path);
+  if (root === '-' && flags.json) throw badArgument('with --json, name a folder for the files');
   return withCopy(url, flags, async (copy, signal) => {
     const { point, points } = await requirePoint(copy, { atMs: flags.at, history: flags.history });
     const rows = await PointRows.open(copy, chainOf(points, point));
     const name = parseBucket(bucket);
-    if (rows.header.settings.except?.some((one) => isDeepStrictEqual(parseBucket(one), name))) {
-      const what = `the point of ${timeText(point.atMs)} leaves out the bucket ${bucket}`;
-      throw new CliError(`${what}. If earlier points have it, choose one with --at`);
-    }
     const objects = objectsOf(copy, rows, { ...name, prefix }, nodeRuntime().random);
+    if (root === '-') return await printObject(objects, path, prefix);
     using progress = new ProgressLine();
     const saved = { history: point.history, atMs: point.atMs, objects: 0, bytes: 0, failures: 0 };
     let folder: TargetFolder | undefined;
     const save = async ({ key, size, bytes }: CopiedObject): Promise<void> => {
-      folder ??= new TargetFolder(root);
+      folder ??= new TargetFolder(root, BY_ITSELF);
       if (bytes === undefined || (key.endsWith('/') && size === 0)) {
         folder.makeFolder(key.slice(0, -1));
         return;
@@ -174,14 +196,21 @@ export function getObjects(
     await Promise.all(Array.from({ length: FILES_AT_ONCE }, work));
     progress.end();
     const when = timeText(point.atMs);
-    if (folder === undefined) throw new CliError(`the point of ${when} has no object in ${path}`);
+    if (folder === undefined) {
+      const { except = [] } = rows.header.settings;
+      const isLeftOut = except.some((one) => isDeepStrictEqual(parseBucket(one), name));
+      const why = isLeftOut ? ', because the copy leaves out that bucket' : '';
+      throw new CliError(`the point of ${when} has no object in ${path}${why}`);
+    }
     if (saved.failures > 0) process.exitCode = ExitCode.FAILURE;
     const amounts = `${counted(saved.objects, 'object')} (${sizeText(saved.bytes)})`;
     const failed = saved.failures > 0 ? ` ${counted(saved.failures, 'other')} failed.` : '';
+    const { replaced } = folder;
+    const over = replaced > 0 ? ` That has replaced ${counted(replaced, 'file')}.` : '';
     printResult<'site get'>(
       flags,
       { saved },
-      `Wrote ${amounts} as of ${when} to ${root}.${failed}`,
+      `Wrote ${amounts} as of ${when} to ${root}.${over}${failed}`,
     );
   });
 }

@@ -29,7 +29,10 @@ export function addCopyCommands(site: Command): void {
     .action(async (url: string, flags: VerifyFlags) => (await actions()).verify(url, flags));
   addPointOptions(add('get', 'write the objects of a point to plain files'))
     .argument('<prefix>', 'BUCKET, or BUCKET/PREFIX for the keys that begin with PREFIX')
-    .argument('<folder>', 'gets a file for each object, named by its whole key')
+    .argument(
+      '<folder>',
+      'gets a file for each object, named by its whole key; - prints one object',
+    )
     .action(async (url: string, path: string, folder: string, flags: GetFlags) =>
       (await actions()).getObjects(url, path, folder, flags),
     );

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { join } from 'kontiki/internal';
-import { readDeclarations } from '../text-files.js';
+import { readDeclaredFile } from './declared-site.js';
 
 test('the declared site has the flags of site set, with paths beside its file', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'kontiki-declared-'));
@@ -12,7 +12,7 @@ test('the declared site has the flags of site set, with paths beside its file', 
   writeFileSync(join(folder, 'target.txt'), 'id:secret\n');
   const read = async (entry: string) => {
     writeFileSync(join(folder, 'store.yaml'), `site: ${entry}`);
-    return JSON.parse(JSON.stringify((await readDeclarations(join(folder, 'store.yaml'))).site));
+    return JSON.parse(JSON.stringify((await readDeclaredFile(join(folder, 'store.yaml'))).site));
   };
   const least = 'url: copy, keyFile: copy.key';
   const more = 'credentialsFile: target.txt, every: 5s, keep: 2d, rate: 1MiB, lock: true';
@@ -26,7 +26,7 @@ test('the declared site has the flags of site set, with paths beside its file', 
   for (const [entry, problem] of [
     ['', /"url" is required/],
     ['{ url: copy }', /"keyFile" is required/],
-    ['{ url: copy, keyFile: absent }', /keyFile .*absent.* openssl rand/],
+    ['{ url: copy, keyFile: absent }', /keyFile .*absent.*openssl rand/],
     [`{ ${least}, yes: true }`, /unknown option "yes"/],
     [`{ ${least}, keep: 14 }`, /site.keep is 14/],
     [`{ ${least}, except: cache }`, /a list of buckets/],

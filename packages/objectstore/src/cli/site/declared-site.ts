@@ -3,10 +3,12 @@ import { existsSync } from 'node:fs';
 import { badArgument } from 'kontiki/cli';
 import { dirname, resolve } from 'kontiki/internal';
 import * as v from 'valibot';
+import type { Declarations } from '../../client/access/declarations.js';
 import type { DeclaredSite } from '../../client/admin/site.js';
 import { checkOptions, filledText, flag } from '../../common/options.js';
 import { messageOf } from '../../model/errors.js';
 import { isUrl } from '../../site/targets/location.js';
+import { readDeclarations } from '../text-files.js';
 import { type AccessFlags, accessOf, duration, rate } from './site-arguments.js';
 
 interface Entry extends AccessFlags {
@@ -27,7 +29,7 @@ const ENTRY = {
 };
 
 /** Paths are relative to the file. The key file must exist, since all nodes need the same key. */
-export function declaredSiteOf(given: unknown, path: string): DeclaredSite {
+function declaredSiteOf(given: unknown, path: string): DeclaredSite {
   checkOptions(`site in ${path}`, given ?? {}, ENTRY);
   const entry = given as Entry;
   const near = (file: string): string => resolve(dirname(path), file);
@@ -52,4 +54,11 @@ export function declaredSiteOf(given: unknown, path: string): DeclaredSite {
   const [everyMs, keepMs] = [parsed('every', duration), parsed('keep', duration)];
   const settings = { everyMs, keepMs, isLocked, bytesPerSecond: parsed('rate', rate), except };
   return { ...accessOf(isUrl(url) ? url : near(url), flags), ...settings };
+}
+
+/** All that a file declares. */
+export async function readDeclaredFile(path: string): Promise<Declarations> {
+  const declared = await readDeclarations(path);
+  if (declared.site === undefined) return declared;
+  return { ...declared, site: declaredSiteOf(declared.site, path) };
 }

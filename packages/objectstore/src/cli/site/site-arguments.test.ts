@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { credentialsIn, rate, time } from './site-arguments.js';
+import { credentialsIn, locationIn, rate, time } from './site-arguments.js';
 
 test('a time has a date and a minute, and is local without a zone', () => {
   assert.equal(time('2024-02-29T13:59Z'), Date.UTC(2024, 1, 29, 13, 59));
@@ -37,4 +37,12 @@ test("credentials are one pair, or one profile in Amazon's form", () => {
   for (const text of ['', 'secret', 'id:one\nid:two', profile + profile]) {
     assert.throws(() => credentialsIn(text), /one access key/);
   }
+});
+
+test('a host without https:// is not taken for a folder', () => {
+  for (const text of ['127.0.0.1:9000/vault', 's3.example/vault/office', 'nas:9000/vault']) {
+    assert.throws(() => locationIn(text), /If that is a host, write https:/);
+  }
+  for (const text of ['usb/copy', '../copy.d', '/mnt/a.b'])
+    assert.match(locationIn(text), /copy|a\.b/);
 });

@@ -83,27 +83,35 @@ export function credentialsIn(text: string): NonNullable<SiteAccess['credentials
   throw badArgument('the file of --credentials-file must hold one access key, as ID:SECRET');
 }
 
-/** Returns whether the file was missing. */
-export function createKeyFile(path: string): boolean {
-  if (existsSync(path)) return false;
+export function createKeyFile(path: string): void {
   try {
     const options = { flag: 'wx', mode: 0o600, flush: true };
     writeFileSync(path, `${randomBytes(32).toString('base64')}\n`, options);
-    return true;
   } catch (error) {
     throw badArgument(`cannot create the file of --key-file: ${messageOf(error)}`);
   }
 }
 
+/** The URL, or the absolute path of a folder. */
+export function locationIn(text: string): string {
+  if (isUrl(text)) return text;
+  const [first = ''] = text.split('/');
+  if (!/^[\w-]+(\.[\w-]+)+(:\d+)?$|^[\w.[\]:-]+:\d+$/.test(first) || existsSync(first)) {
+    return resolve(text);
+  }
+  throw badArgument(`there is no folder ${first}. If that is a host, write https://${text}`);
+}
+
 export function accessOf(url: string, flags: AccessFlags): SiteAccess {
   const { keyFile, credentialsFile, region, caFile, allowHttp } = flags;
+  const location = locationIn(url);
   const credentials = credentialsFile && readTextFile('--credentials-file', credentialsFile);
   const ca = caFile && readTextFile('--ca-file', caFile);
   if (ca !== undefined && !ca.includes('-----BEGIN CERTIFICATE-----')) {
     throw badArgument(`${caFile} holds no certificate in PEM: name another file with --ca-file`);
   }
   return {
-    url: isUrl(url) ? url : resolve(url),
+    url: location,
     key: readTextFile('--key-file', keyFile).trim() || 'empty',
     credentials: credentials === undefined ? undefined : credentialsIn(credentials),
     region,

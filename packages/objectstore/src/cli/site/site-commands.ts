@@ -1,11 +1,16 @@
 /** The commands of `site` that talk to a running store. */
 
+import { existsSync, rmSync } from 'node:fs';
 import type { Command } from 'commander';
-import { ExitCode } from 'kontiki/cli';
+import { badArgument, CliError, ExitCode } from 'kontiki/cli';
+import { isWithin, resolve } from 'kontiki/internal';
+import type { SiteCopy } from '../../client/admin/site.js';
 import { leftOutText, siteText } from '../../client/status/site-findings.js';
+import { isStoreError, StoreError } from '../../model/errors.js';
 import { durationText } from '../../model/text.js';
 import type { Promotion, SiteStatus } from '../../rpc/api/site-api.js';
-import { type ClientFlags, clientCommand, withStore } from '../client-command.js';
+import { isUrl } from '../../site/targets/location.js';
+import { type ClientFlags, clientCommand, INTERRUPTED, withStore } from '../client-command.js';
 import {
   ProgressLine,
   printJson,
@@ -22,6 +27,7 @@ import {
   addPointOptions,
   createKeyFile,
   duration,
+  locationIn,
   type PointFlags,
   rate,
 } from './site-arguments.js';
@@ -59,7 +65,10 @@ export function addSiteCommands(program: Command): void {
       (text: string, former?: string[] | false) => [...(former || []), ...text.split(',')],
     )
     .option('--no-except', 'copy every bucket again')
-    .option('--yes', 'take over a copy that has later points from another store')
+    .option(
+      '--yes',
+      'take over a copy from another store, or start anew where the copy has vanished',
+    )
     .action(setSite);
   clientCommand(site, 'sync', 'wait until the copy has all earlier writes, or a standby has them')
     .option('--hand-over', 'make this store read-only first, so that another can be promoted')
@@ -90,16 +99,50 @@ function showProgress(line: ProgressLine): (status: SiteStatus) => void {
   };
 }
 
+/** A missing key file is created before the copy begins, and stays only if one may have begun. */
+async function withKeyFile(
+  site: SiteCopy,
+  [url, { keyFile, yes }]: readonly [string, SetFlags],
+  set: () => Promise<SiteStatus>,
+): Promise<SiteStatus> {
+  const location = locationIn(url);
+  if (!isUrl(location) && isWithin(resolve(keyFile), location)) {
+    throw badArgument('the key file must not be in the folder of the copy: name another place');
+  }
+  if (existsSync(keyFile)) return await set();
+  if (!yes && (await site.status())?.url === location.replace(/\/+$/, '')) {
+    throw badArgument(`${keyFile} does not exist. Give the key file with which this copy was made`);
+  }
+  createKeyFile(keyFile);
+  let isUsed = true;
+  try {
+    return await set();
+  } catch (error) {
+    // A call that was interrupted, or has got no reply, may still take effect.
+    const isRefusal = isStoreError(error) && !isStoreError(error, 'Unavailable', 'Closed');
+    isUsed = !isRefusal && !(error instanceof CliError && error.message !== INTERRUPTED);
+    throw error;
+  } finally {
+    const next = 'Keep it away from this machine too: without it, nobody can read the copy.';
+    if (isUsed) printWarning(`${keyFile} has a new copy key. ${next}`);
+    else rmSync(keyFile);
+  }
+}
+
+/** The store finishes its work whether or not the command waits for it. */
+function sayingNext(error: unknown): never {
+  if (!(error instanceof CliError) || error.message !== INTERRUPTED) throw error;
+  throw new CliError(`${INTERRUPTED}. The store continues, and \`site sync\` waits for it again`);
+}
+
 function setSite(url: string, flags: SetFlags): Promise<void> {
   return withStore(flags, async ({ admin }, signal) => {
-    if (createKeyFile(flags.keyFile)) {
-      const next = 'Keep it away from this machine too: without it, nobody can read the copy.';
-      printWarning(`${flags.keyFile} has a new copy key. ${next}`);
-    }
     const { every: everyMs, keep: keepMs, lock: isLocked, rate: bytesPerSecond, yes } = flags;
     const except = flags.except === false ? [] : flags.except;
     const given = { everyMs, keepMs, isLocked, bytesPerSecond, except, takesOver: yes };
-    const status = await admin.site.set({ ...accessOf(url, flags), ...given, signal });
+    const status = await withKeyFile(admin.site, [url, flags], async () =>
+      admin.site.set({ ...accessOf(url, flags), ...given, signal }),
+    );
     const { settings } = status;
     const text =
       `The store copies its changes to ${status.url} every ${durationText(settings.everyMs)}` +
@@ -118,7 +161,7 @@ function sync(flags: ClientFlags & { readonly handOver?: boolean }): Promise<voi
     progress.end();
     printStatus(flags, status);
     if (status.role === 'retired' && !flags.json) printLine('This store is read-only.');
-  });
+  }).catch(sayingNext);
 }
 
 function printStatus(flags: ClientFlags, status: SiteStatus): void {
@@ -142,7 +185,7 @@ function followSite(url: string, flags: FollowFlags): Promise<void> {
     printStatus(flags, status);
     if (flags.json) return;
     printLine("It is read-only until `site promote`, and has the primary's access keys.");
-  });
+  }).catch(sayingNext);
 }
 
 function printPromotion(promotion: Promotion, flags: PromoteFlags): void {
@@ -169,7 +212,15 @@ function promote(flags: PromoteFlags): Promise<void> {
   return withStore(flags, async ({ admin }, signal) => {
     using progress = new ProgressLine();
     const options = { detaches: flags.detach, isAsIs: flags.asIs, signal };
-    const promotion = await admin.site.promote({ ...options, onProgress: showProgress(progress) });
+    const promotion = await admin.site
+      .promote({ ...options, onProgress: showProgress(progress) })
+      .catch((cause) => {
+        const isOfCopy = isStoreError(cause, 'InvalidConfiguration', 'AccessDenied', 'Corrupt');
+        if (flags.asIs || !isOfCopy) throw cause;
+        const next = 'To take over with the point that this store has, add --as-is';
+        throw new StoreError(cause.reason, `${cause.message}. ${next}`, { cause });
+      });
+    if (promotion.lacking !== undefined) process.exitCode = ExitCode.FAILURE;
     progress.end();
     if (flags.json) printJson<'site promote'>(promotion);
     else printPromotion(promotion, flags);

@@ -20,6 +20,11 @@ export interface AuditReport {
   readonly isOn: boolean;
   /** Newest first. Of a batch, only the first ten objects that fit are kept. */
   readonly records: readonly AuditRecord[];
+  /**
+   * Unless the limit was reached, all nodes have searched their records from this time on, in
+   * milliseconds since the epoch. Absent if the log is off.
+   */
+  readonly sinceMs?: number | undefined;
   /** A sentence for each node whose records are missing, or may be. */
   readonly gaps: readonly string[];
 }
@@ -70,7 +75,9 @@ export async function searchAudit(
   const replies = (await Promise.all([...addresses].map(ask))).flat();
   signal?.throwIfAborted();
   const records = replies.flatMap((reply) => reply.records).sort(newestFirst);
+  const timesMs = replies.flatMap(({ sinceMs }) => sinceMs ?? []);
   return {
+    ...(timesMs.length > 0 && { sinceMs: Math.max(...timesMs) }),
     isOn: replies.some(({ isOn }) => isOn),
     records: records.slice(0, query.limit ?? DEFAULT_AUDIT_LIMIT),
     gaps: gaps.sort(),

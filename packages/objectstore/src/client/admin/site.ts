@@ -23,7 +23,8 @@ export interface SetSiteOptions extends SiteAccess, Abortable {
   readonly except?: readonly string[] | undefined;
   /**
    * Begins a new history in a copy whose latest points are not from this store's present state. Any
-   * other store that writes to that copy becomes read-only.
+   * other store that writes to that copy becomes read-only. Also starts a new copy where the
+   * store's own has vanished.
    */
   readonly takesOver?: boolean | undefined;
 }

@@ -2,8 +2,13 @@ import type { Logger, Runtime } from 'kontiki';
 import { MessagePool } from 'kontiki/internal';
 import { addAbortListener, removeAbortListener } from '../../common/signals.js';
 import { backoffMs, sleep } from '../../common/time.js';
-import type { BlockRef, ContainerLocation, NodeRef } from '../../model/blocks.js';
-import { isStoreError, StoreError } from '../../model/errors.js';
+import {
+  type BlockRef,
+  type ContainerLocation,
+  NEVER_WRITTEN,
+  type NodeRef,
+} from '../../model/blocks.js';
+import { isStoreError, StoreError, withNextStep } from '../../model/errors.js';
 import { bytesOfInline } from '../../model/inline.js';
 import type { LocatedShardSet } from '../../model/pieces.js';
 import type { ScmClient } from '../../rpc/api/scm-api.js';
@@ -156,6 +161,7 @@ export class DataReader {
       yield once(bytesOfInline(block.inline).subarray(progress.position, end));
       return;
     }
+    if (block.commitSequenceId === NEVER_WRITTEN) throw neverRestored();
     let deadlineMs: number | undefined;
     let corruptRounds = 0;
     for (let round = 0; ; round++) {
@@ -302,6 +308,11 @@ function* shortSlicesOf(slices: readonly Slice[]): Generator<Slice> {
       start = end;
     }
   }
+}
+
+function neverRestored(): StoreError {
+  const problem = 'the copy from which this store was restored lacks the bytes of this object';
+  return withNextStep('Corrupt', problem, 'Upload it again, or try `site get` with --at');
 }
 
 function unreadable(block: BlockRef, failures: StoreError[], isCorrupt: boolean): StoreError {

@@ -2,21 +2,21 @@
 import { isStoreError } from '../../model/errors.js';
 import { type Finding, finding } from '../../model/findings.js';
 import { counted, durationText, sizeText } from '../../model/text.js';
-import type { OmSite, SiteStatus } from '../../rpc/api/site-api.js';
+import type { OmSite, SiteDescription, SiteStatus } from '../../rpc/api/site-api.js';
 import type { CallOptions, ServiceClient } from '../../rpc/control/service.js';
 
 const DAY_MS = 86_400_000;
 const LEAST_WAIT_MS = 600_000;
 
-/** Undefined also if the leader runs 0.4.0 or earlier. */
+/** Empty also if the leader runs 0.4.0 or earlier. */
 export async function readSite(
   om: ServiceClient<OmSite>,
   options: CallOptions,
-): Promise<SiteStatus | undefined> {
+): Promise<SiteDescription> {
   try {
-    return (await om.call('describeSite', {}, options)).site;
+    return await om.call('describeSite', {}, options);
   } catch (error) {
-    if (isStoreError(error, 'NotSupported')) return undefined;
+    if (isStoreError(error, 'NotSupported')) return {};
     throw error;
   }
 }
@@ -37,6 +37,13 @@ export function siteText({ role, url, completeMs, leftBytes, settings }: SiteSta
   const left = leftBytes ? `. A base has about ${sizeText(leftBytes)} left to examine or send` : '';
   return `${subject} ${state}${leftOutText(settings.except)}${left}`;
 }
+
+export const DETACHED = finding(
+  'SiteDetached',
+  {},
+  'This store was promoted for a drill, so it keeps no copy and sends no events',
+  'If it is to stay in use, run `kontiki-objectstore site remove`, or `site set` with a new URL',
+);
 
 function delayFindings(site: SiteStatus): Finding[] {
   const { waitedMs, failure, settings } = site;

@@ -24,7 +24,7 @@ import { importFindings } from './import-findings.js';
 import { boundByMetadata, type LossOutcome, lossesOf } from './losses.js';
 import { type Clock, memberFindings, type NodeReply } from './member-findings.js';
 import { policyFindings } from './policy-findings.js';
-import { readSite, siteFindings } from './site-findings.js';
+import { DETACHED, readSite, siteFindings } from './site-findings.js';
 
 export type { Finding, FindingFields } from '../../model/findings.js';
 
@@ -123,7 +123,7 @@ export async function examineCluster(
     Promise.all([scm.call('getMembers', fresh, options), readStorage(cluster, options)]),
   ]);
   signal?.throwIfAborted();
-  const [omGroup, statistics, clock, webhooks = [], keyGeneration, site] =
+  const [omGroup, statistics, clock, webhooks = [], keyGeneration, { site, isDetached } = {}] =
     names.status === 'fulfilled' ? names.value : [];
   const [scmGroup, storage] = blocks.status === 'fulfilled' ? blocks.value : [];
   const all = [
@@ -141,7 +141,7 @@ export async function examineCluster(
     ...memberFindings({ om: omGroup, scm: scmGroup, storage, clock, replies }),
     ...(storage?.findings ?? []),
     ...webhooks.flatMap((one) => webhookFindings(one, nowMs)),
-    ...siteFindings(site, nowMs),
+    ...(isDetached ? [DETACHED] : siteFindings(site, nowMs)),
     ...backupKeyFindings(keyGeneration, replies),
     ...(statistics?.isFrozen || storage?.isFrozen ? [FROZEN] : []),
   ];

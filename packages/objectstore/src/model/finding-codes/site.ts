@@ -50,6 +50,13 @@ export const SITE_FINDINGS = {
     remedy: 'Allow the access key `s3:PutObjectRetention`, and wait for the next base.',
     guides: ['site'],
   },
+  SiteDetached: {
+    severity: 'warning',
+    fields: [],
+    meaning: 'The store was promoted with `--detach`. It keeps no copy, and sends no events.',
+    remedy: 'Nothing during a drill. `site remove` or `site set` makes it an ordinary store.',
+    guides: ['site'],
+  },
   SiteRetired: {
     severity: 'warning',
     fields: [],

@@ -47,6 +47,10 @@ const REPORT_DROPS_MS = 3_600_000;
 
 type Groups = AsyncIterable<string[]> | Iterable<string[]>;
 
+interface Reach {
+  sinceMs: number;
+}
+
 export class AuditLog {
   readonly #options: AuditOptions;
   readonly #deps: AuditLogDependencies;
@@ -55,12 +59,14 @@ export class AuditLog {
   readonly #recent = new RecentLines();
   /** A drive that hangs then holds one file thread, however many searches come. */
   #isReadingFile = false;
+  readonly #startedMs: number;
 
   constructor(options: AuditOptions, dependencies: AuditLogDependencies) {
     const { file, webhooks = [] } = options;
     const { postJson, runtime, logger } = dependencies;
     this.#options = options;
     this.#deps = dependencies;
+    this.#startedMs = Math.floor(runtime.clock.wallTimeMs());
     this.#file = file === '-' ? undefined : file;
     const sinks = [
       ...(file === undefined ? [] : [file === '-' ? outputSink() : fileSink(file)]),
@@ -108,9 +114,11 @@ export class AuditLog {
     const found = new Map<string, AuditRecord>();
     for (const name of [...kinds, 'failure'] as const)
       await this.#collect(this.#recent.of(name), query, found);
-    const problem = await this.#searchFile(query, found);
+    const gaps = kinds.flatMap((name) => timeOf(this.#recent.firstAfterGap(name)) ?? []);
+    const reach = { sinceMs: Math.max(this.#startedMs, ...gaps) };
+    const problem = await this.#searchFile(query, found, reach);
     const records = [...found.values()].sort(newestFirst).slice(0, limit);
-    return { isOn: true, records, ...(problem && { problem }) };
+    return { isOn: true, records, ...reach, ...(problem && { problem }) };
   }
 
   get findings(): Finding[] {
@@ -144,12 +152,16 @@ export class AuditLog {
     return auditLineOf(event, { clusterId: clusterId() ?? '', node, timeMs });
   }
 
-  /** Resolves to the reason, if the file's records are missing from `found`. */
-  async #searchFile(query: AuditQuery, found: Map<string, AuditRecord>) {
+  /** Resolves to the reason, if the file's records are missing from `found`. Extends `reach`. */
+  async #searchFile(query: AuditQuery, found: Map<string, AuditRecord>, reach: Reach) {
     if (this.#file === undefined) return undefined;
     if (this.#isReadingFile) return 'another search is reading its file, so repeat this one';
     this.#isReadingFile = true;
-    const reading = this.#collect(lastLinesOf(this.#file, MAX_SEARCHED_BYTES), query, found)
+    const reading = this.#collect(
+      reaching(lastLinesOf(this.#file, MAX_SEARCHED_BYTES), reach),
+      query,
+      found,
+    )
       .then(
         () => '',
         (error) => `its file cannot be read: ${messageOf(error)}`,
@@ -175,6 +187,18 @@ export class AuditLog {
       }
       await pace();
     }
+  }
+}
+
+function timeOf(line = ''): number | undefined {
+  return Date.parse(parsed(line)?.time ?? '') || undefined;
+}
+
+/** Passes on groups of lines, newest first, and notes how far back those that were used reach. */
+async function* reaching(groups: Groups, reach: Reach): AsyncGenerator<string[]> {
+  for await (const lines of groups) {
+    yield lines;
+    reach.sinceMs = Math.min(reach.sinceMs, timeOf(lines.findLast(Boolean)) ?? reach.sinceMs);
   }
 }
 

@@ -18,7 +18,8 @@ export const STEPS = new Set(
   `describe getMembers getTime getBucket getKeyring prepareEncryption describeMasterKeys
   openKey allocateBlocks abortKey leaseBlocks commitInline writableContainers locateContainers
   noteAccess readEvents getRestore countBackupSteps inspect getStatistics getFreeze
-  findPolicyFlaws listOpenImports findUnknownUsers heartbeat probeMember claimAddress`.split(/\s+/),
+  findPolicyFlaws listOpenImports findUnknownUsers heartbeat probeMember claimAddress
+  probeSite`.split(/\s+/),
 );
 
 /** The actions that S3 has too get its names. */
@@ -60,6 +61,32 @@ function objectsOf(keys: readonly Members[], result: unknown): AuditedObject[] {
   }));
 }
 
+/** A URL that was refused may have a password or a token in it. */
+function targetOf(url: string | undefined): string | undefined {
+  if (url === undefined || !url.includes('://')) return url;
+  return URL.canParse(url) ? new URL(url).origin + new URL(url).pathname : undefined;
+}
+
+/** The subcommand of `site` with its flags. A long one has a record at its start and at its end. */
+function siteJobOf(args: Members, result: Members) {
+  const job = membersOf(args['job']);
+  const { atMs, ...choice } = membersOf(job['choice']);
+  const { except, ...settings } = membersOf(job['settings']);
+  const kind = /^\w{1,16}$/.exec(textOf(job['kind']) ?? '')?.[0] ?? 'job';
+  const facts = {
+    ...textsOf(settings, ['everyMs', 'keepMs', 'isLocked', 'bytesPerSecond']),
+    ...textsOf(choice, ['delayMs', 'history']),
+    url: targetOf(textOf(membersOf(job['access'])['url'])),
+    at: typeof atMs === 'number' ? new Date(atMs).toJSON() : undefined,
+    except: Array.isArray(except) && except.length === 0 ? 'none' : except,
+    yes: job['takesOver'] === true || job['discards'] === true || undefined,
+    detach: job['detaches'] === true || undefined,
+    asIs: job['isAsIs'] === true || undefined,
+    state: result['isDone'] === false ? 'started' : undefined,
+  };
+  return { name: `Site${kind.replace(/^./, (first) => first.toUpperCase())}`, facts };
+}
+
 /** Undefined for a call that has no record. */
 export function eventOfCall(served: ServedCall): AuditEvent | undefined {
   const { request, result, failure, peer, user, durationMs } = served;
@@ -70,7 +97,9 @@ export function eventOfCall(served: ServedCall): AuditEvent | undefined {
   const isOfBucket = method === 'lookup' && (args['key'] ?? args['accessKeyId']) === undefined;
   // An upload that is refused at its beginning makes no further call.
   const isStep = STEPS.has(method) && !(method === 'openKey' && failure !== undefined);
-  if (isRedirect || isOfBucket || isStep) return undefined;
+  const job = method === 'runSiteJob' ? siteJobOf(args, membersOf(result)) : undefined;
+  const isWaiting = job?.facts.state !== undefined && membersOf(result)['isNew'] !== true;
+  if (isRedirect || isOfBucket || isStep || isWaiting) return undefined;
   const target = { ...args, ...membersOf(args['target']) };
   const keys = Array.isArray(args['keys']) ? args['keys'].slice(0, 1024).map(membersOf) : undefined;
   const source = membersOf(args['source']);
@@ -85,10 +114,13 @@ export function eventOfCall(served: ServedCall): AuditEvent | undefined {
     source: textOf(source['key']) && `${bucketOf(source)}/${source['key']}`,
     set: Object.keys(membersOf(args['set'])),
     recursive: keys?.some(({ recursive }) => recursive === true) || undefined,
+    // The OM and the SCM are frozen each by itself.
+    service: method === 'setFrozen' ? request.service : undefined,
+    ...job?.facts,
     certificate: peer.certificateNames,
   };
   const isRead = method === 'lookup' && args['key'] !== undefined;
-  const name = NAMES[isRead ? 'getKey' : method === 'openKey' ? 'commitKey' : method];
+  const name = job?.name ?? NAMES[isRead ? 'getKey' : method === 'openKey' ? 'commitKey' : method];
   return {
     ...outcomeOf(failure),
     via: 'client',

@@ -19,6 +19,7 @@ interface Page {
 
 export class RecentLines {
   readonly #pages = new Map<AuditClass, Page[]>();
+  readonly #hasForgotten = new Set<AuditClass>();
 
   add({ line, class: name }: AuditLine): void {
     const pages = this.#pages.get(name) ?? [];
@@ -30,10 +31,16 @@ export class RecentLines {
         left -= characters;
         return left >= 0;
       });
+      if (kept.length < pages.length) this.#hasForgotten.add(name);
       this.#pages.set(name, [page, ...kept]);
     }
     page.lines.push(line);
     page.characters += line.length;
+  }
+
+  /** The oldest line of a class, if earlier ones were forgotten. */
+  firstAfterGap(name: AuditClass): string | undefined {
+    return this.#hasForgotten.has(name) ? this.#pages.get(name)?.at(-1)?.lines[0] : undefined;
   }
 
   /** The lines of one class, in groups, newest first. */

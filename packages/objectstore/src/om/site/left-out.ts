@@ -63,7 +63,7 @@ function heldBy(key: string, row: unknown): number | undefined {
   return typeof data === 'number' ? data : undefined;
 }
 
-/** Keeps the counts in one transaction, and collects the rows that now look different in a point. */
+/** Keeps the counts in one transaction, and collects the rows that change for a point. */
 class Counts {
   readonly changed = new Set<string>();
   state: LeftOutRow;

@@ -7,6 +7,8 @@ export interface NodeAudit {
   readonly isOn: boolean;
   /** Newest first. */
   readonly records: readonly AuditRecord[];
+  /** The search has covered the records from this time on, unless it has reached its limit. */
+  readonly sinceMs?: number;
   /** Why some records may be missing. */
   readonly problem?: string;
 }

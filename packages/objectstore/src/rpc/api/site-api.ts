@@ -135,12 +135,20 @@ export type SiteJob =
 
 export interface SiteJobReply {
   readonly isDone: boolean;
+  /** This call has started the job, which is not done yet. */
+  readonly isNew?: boolean;
   readonly site?: SiteStatus | undefined;
   readonly promotion?: Promotion | undefined;
 }
 
+export interface SiteDescription {
+  readonly site?: SiteStatus | undefined;
+  /** The store was promoted for a drill. */
+  readonly isDetached?: boolean;
+}
+
 export interface OmSite {
-  describeSite(args: Empty): { site?: SiteStatus | undefined };
+  describeSite(args: Empty): SiteDescription;
   /**
    * Starts a job, or waits a moment for the one with this token. The caller repeats the call until
    * the job is done. A new leader starts the job again, unless its change is in the log.

@@ -2,6 +2,7 @@
 import { loopSize } from '../../common/loop-size.js';
 import { inParallel } from '../../common/tasks.js';
 import { readEach } from '../../db/load-many.js';
+import { NEVER_WRITTEN } from '../../model/blocks.js';
 import { StoreError } from '../../model/errors.js';
 import type { FetchedBlock } from '../../om/site/commands.js';
 import { findCopied } from '../../om/site/copied.js';
@@ -149,14 +150,14 @@ export class Fetcher {
     await this.#add([data, place]);
   }
 
-  /** A read of this block fails, and `fsck` names its key, as with any block that is lost. */
+  /** A read of this block fails at once, and `fsck` names its key, as with any lost block. */
   async #withoutBytes(length: number, why: 'lacking' | 'lost'): Promise<StoredBlock> {
     const lease = await this.#session.host.om.call('leaseBlocks', { count: 1 });
     const { leaseId, containerId, firstLocalId: localId } = lease;
     const blocks = [{ containerId, localId, length, commitSequenceId: 0 }];
     const data = { size: length, leaseId, blocks };
     await this.#add([data, why]);
-    return storedBlockOf(data);
+    return [containerId, localId, length, NEVER_WRITTEN];
   }
 
   /** A lease ends after some minutes, so its blocks do not wait for the end of the batch. */

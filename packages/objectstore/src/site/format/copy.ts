@@ -16,7 +16,15 @@ import {
   type PointHeader,
 } from './contents.js';
 import { FileTable } from './file-table.js';
-import { beforePoint, FORMAT_FILE, idIn, isHistory, type Point, parsePoint } from './names.js';
+import {
+  beforePoint,
+  FORMAT_FILE,
+  FORMAT_FILES,
+  idIn,
+  isHistory,
+  type Point,
+  parsePoint,
+} from './names.js';
 import {
   deriveKey,
   openSegments,
@@ -43,7 +51,9 @@ export const isDamage = (error: unknown): error is StoreError =>
   isStoreError(error, 'Corrupt') && error.details['file'] !== undefined;
 
 export function damage(file: string, how: 'missing' | 'corrupt'): StoreError {
-  const next = 'Run `kontiki-objectstore site verify`, which names the points that are damaged';
+  const next =
+    '`kontiki-objectstore site verify` names the newest point that is whole, which you can ' +
+    'choose with --at';
   const details = { file, isMissing: how === 'missing' };
   return withNextStep('Corrupt', `the file ${file} of the copy is ${how}`, next, { details });
 }
@@ -58,12 +68,15 @@ export const watched = ({ target, access, runtime, signal }: Connection): Watche
 
 export class Copy {
   readonly id: string;
+  /** The format file from which the copy was opened. */
+  readonly formatFile: string;
   readonly target: WatchedTarget;
   readonly #connection: Connection;
   readonly #key: Buffer;
 
-  constructor(connection: Connection, id: string) {
+  constructor(connection: Connection, id: string, formatFile = FORMAT_FILE) {
     this.id = id;
+    this.formatFile = formatFile;
     this.target = watched(connection);
     this.#connection = connection;
     this.#key = parseCopyKey(connection.access.key);
@@ -73,19 +86,39 @@ export class Copy {
   static async find(connection: Connection): Promise<Copy | undefined> {
     const { url, key } = connection.access;
     parseCopyKey(key);
-    const bytes = await watched(connection).get(FORMAT_FILE);
-    if (bytes === undefined) return undefined;
+    const target = watched(connection);
+    let refusal: StoreError | undefined;
+    for (const file of FORMAT_FILES) {
+      const bytes = await target.get(file);
+      const found = bytes && Copy.#parse(connection, file, bytes);
+      if (found instanceof Copy) return found;
+      refusal ??= found;
+    }
+    if (refusal !== undefined) throw refusal;
+    for await (const { name } of target.list('histories/')) {
+      if (!isHistory(name.slice('histories/'.length))) continue;
+      const problem = `the copy at ${url} has lost its files ${FORMAT_FILES.join(' and ')}`;
+      const next =
+        'It cannot be opened without one of them, so look for one in a backup or an earlier ' +
+        'version of the target. If its store still runs, start a new copy at another URL';
+      throw withNextStep('InvalidConfiguration', problem, next);
+    }
+    return undefined;
+  }
+
+  static #parse(connection: Connection, file: string, bytes: Buffer): Copy | StoreError {
+    const { url } = connection.access;
     const [, name, version, id, check] =
       /^(.+) (\d+)\n(?:id (\w+)\nkey (\w+)\n$)?/.exec(bytes.toString('latin1', 0, 1024)) ?? [];
-    if (name === FORMAT_NAME && Number(version) > COPY_VERSION) throw tooNew(`the copy at ${url}`);
+    if (name === FORMAT_NAME && Number(version) > COPY_VERSION) return tooNew(`the copy at ${url}`);
     if (name !== FORMAT_NAME || id === undefined) {
-      const problem = `the file ${FORMAT_FILE} at ${url} is damaged, or is not that of a copy`;
-      throw withNextStep('InvalidConfiguration', problem, 'Check the URL');
+      const problem = `the file ${file} at ${url} is damaged, or is not that of a copy`;
+      return withNextStep('InvalidConfiguration', problem, 'Check the URL');
     }
-    const copy = new Copy(connection, id);
+    const copy = new Copy(connection, id, file);
     if (copy.#keyCheck() === check) return copy;
     const next = 'Give the key file with which that copy was made, or check the URL';
-    throw withNextStep('AccessDenied', `the copy key does not open the copy at ${url}`, next);
+    return withNextStep('AccessDenied', `the copy key does not open the copy at ${url}`, next);
   }
 
   static async open(connection: Connection): Promise<Copy> {
@@ -104,9 +137,18 @@ export class Copy {
     return new Copy({ ...this.#connection, signal }, this.id);
   }
 
-  writeFormat(options: WriteOptions): Promise<void> {
-    const text = `${FORMAT_NAME} ${COPY_VERSION}\nid ${this.id}\nkey ${this.#keyCheck()}\n`;
-    return this.target.put(FORMAT_FILE, Buffer.from(text), options);
+  writeFormat(options: WriteOptions, file = FORMAT_FILE): Promise<void> {
+    return this.target.put(file, this.#format(), options);
+  }
+
+  /** Writes a missing or damaged format file, if the other one shows that this is the copy. */
+  async repairFormat(options: WriteOptions): Promise<void> {
+    const damaged: string[] = [];
+    for (const file of FORMAT_FILES) {
+      if (!(await this.target.get(file))?.equals(this.#format())) damaged.push(file);
+    }
+    if (damaged.length === 1) await this.writeFormat(options, damaged[0]);
+    else if (damaged.length > 1) await Copy.open(this.#connection);
   }
 
   async writeBytes(name: string, plain: Buffer, options: WriteOptions): Promise<void> {
@@ -182,6 +224,10 @@ export class Copy {
 
   #keyOf(name: string): Buffer {
     return deriveKey(this.#key, this.id, name);
+  }
+
+  #format(): Buffer {
+    return Buffer.from(`${FORMAT_NAME} ${COPY_VERSION}\nid ${this.id}\nkey ${this.#keyCheck()}\n`);
   }
 
   #keyCheck(): string {

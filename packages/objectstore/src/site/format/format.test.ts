@@ -26,7 +26,7 @@ test('every table of the OM is either carried or local (O-200)', () => {
     typeof one === 'object' ? one.prefix : [],
   );
   assert.deepEqual([...stored].sort(), [...CARRIED_PREFIXES, ...LOCAL_PREFIXES, ...own].sort());
-  assert.equal(residentTablesOf(siteTables).length, 4);
+  assert.equal(residentTablesOf(siteTables).length, 5);
 });
 
 test('a file that is changed, cut, swapped or renamed does not open (O-208)', async () => {
@@ -66,6 +66,25 @@ test('a reader stops before a copy, a level or a table of a later release (O-209
   await assert.rejects(Copy.open(connection), { reason: 'UnsupportedFormat' });
   files.set('format', Buffer.from('something else'));
   await assert.rejects(Copy.open(connection), /is not that of a copy/);
+});
+
+test('one of the two format files opens a copy, and the other is written again', async () => {
+  const { copy, files, connection } = memoryCopy();
+  await copy.writeFormat({});
+  await copy.repairFormat({});
+  const whole = files.get('format');
+  for (const damage of [
+    () => files.delete('format'),
+    () => files.set('format', Buffer.from('?')),
+  ]) {
+    damage();
+    await (await Copy.open(connection)).repairFormat({});
+    assert.deepEqual(files.get('format'), whole);
+  }
+  files.clear();
+  await assert.rejects(copy.repairFormat({}), /there is no copy/);
+  files.set(`histories/${HISTORY}`, Buffer.alloc(1));
+  await assert.rejects(Copy.open(connection), /has lost its files format and format-spare/);
 });
 
 test('a point stays for the time after its successor, with those that it builds on (O-204)', () => {

@@ -1,7 +1,7 @@
 /**
  * The names of a copy's files. No name is written with two contents.
  *
- *   format                                  the copy's id, and a check of its key; not encrypted
+ *   format, format-spare                    the copy's id, and a check of its key; not encrypted
  *   histories/NUMBER-RANDOM                 one for each store that has written, in their order
  *   dropped/HISTORY                         the operator has given up that history
  *   points/HISTORY/NUMBER-PARENT-AT-WRITTEN a point; PARENT is 0 for a base
@@ -15,6 +15,8 @@
 import type { Random } from '../../model/sealing.js';
 
 export const FORMAT_FILE = 'format';
+/** No file can be opened without the copy's id, so two files have it. */
+export const FORMAT_FILES = [FORMAT_FILE, 'format-spare'] as const;
 export const FILES_IN_SERIES = 4096;
 const SERIES_MS = 86_400_000;
 

@@ -74,6 +74,15 @@ export async function readHistories(copy: Copy): Promise<History[]> {
 export const timeText = (timeMs: number): string =>
   new Date(timeMs).toISOString().replace(/\.\d+Z$/, 'Z');
 
+/** The operator may give only the number of a history, if no other has that number. */
+export function historyNamed(histories: readonly string[], given: string): string {
+  const [name, other] = histories.filter((one) => one === given || one.startsWith(`${given}-`));
+  if (name !== undefined && other === undefined) return name;
+  const problem = `the copy has ${other ? 'several histories' : 'no history'} ${given}`;
+  const next = '`kontiki-objectstore site points` lists its histories';
+  throw withNextStep('InvalidArgument', problem, next);
+}
+
 export interface Chosen {
   readonly point: Point;
   /** Points of its history, among them all that its chain needs. */
@@ -91,11 +100,8 @@ export async function choosePoint(
   known?: Pick<Point, 'history' | 'number'>,
 ): Promise<Chosen | undefined> {
   const histories = await copy.histories();
-  if (history !== undefined && !histories.includes(history)) {
-    const next = '`kontiki-objectstore site points` lists its histories';
-    throw withNextStep('InvalidArgument', `the copy has no history ${history}`, next);
-  }
-  for (const name of history === undefined ? histories.toReversed() : [history]) {
+  const named = history === undefined ? undefined : historyNamed(histories, history);
+  for (const name of named === undefined ? histories.toReversed() : [named]) {
     const from = name === known?.history ? known.number : 0;
     let points = await copy.points(name, from);
     const point = points.findLast((one) => one.atMs <= atMs);

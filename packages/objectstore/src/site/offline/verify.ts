@@ -16,7 +16,7 @@ const MAX_PROBLEMS = 20;
 const PACKS_AT_ONCE = 3;
 const LACKING = 'the store could not read some blocks for this point';
 
-/** A point whose own files are damaged. The points that build on it may lack the same objects. */
+/** A point whose own files are damaged. */
 export interface DamagedPoint {
   /** The history that has the point. */
   readonly history: string;
@@ -26,6 +26,10 @@ export interface DamagedPoint {
   readonly problems: readonly string[];
   /** The first objects whose bytes cannot be had from this point, each as `BUCKET/KEY`. */
   readonly keys: readonly string[];
+  /** How many later points build on this one. Each lacks the same, unless it has replaced that. */
+  readonly laterPoints: number;
+  /** The time of the last of those points. Absent if there are none. */
+  readonly lastAtMs?: number | undefined;
 }
 
 export interface CopyReport {
@@ -37,16 +41,37 @@ export interface CopyReport {
   readonly packs: number;
   /** The bytes of packs that were read and found authentic. It is 0 without `--bytes`. */
   readonly readBytes: number;
-  /** How many points are damaged. */
+  /** How many points are damaged, or build on a damaged point. */
   readonly damagedPoints: number;
   /** Whether the latest point, and all on which it builds, are whole. False if there is none. */
   readonly isLatestWhole: boolean;
+  /** The newest point that is whole, with all on which it builds. Absent if there is none. */
+  readonly newestWhole?: { readonly history: string; readonly atMs: number } | undefined;
 }
 
 export interface VerifyOptions {
   readonly readsBytes: boolean;
   onDamage(point: DamagedPoint): void;
   onProgress(done: number, total: number): void;
+}
+
+type OwnDamage = Omit<DamagedPoint, 'laterPoints' | 'lastAtMs'>;
+
+/** Each point sends again what the one before has lacked. Any other damage passes on. */
+const passesOn = (damaged: OwnDamage | undefined): boolean =>
+  damaged?.problems.some((problem) => problem !== LACKING) === true;
+
+/** By the number of a point: how many later points build on it, and the time of the last. */
+function heirsOf(points: readonly Point[]) {
+  const heirs = new Map<number, Pick<DamagedPoint, 'laterPoints' | 'lastAtMs'>>();
+  for (const { number, parent, atMs } of points.toReversed()) {
+    const [own, others] = [heirs.get(number), heirs.get(parent)];
+    heirs.set(parent, {
+      laterPoints: 1 + (own?.laterPoints ?? 0) + (others?.laterPoints ?? 0),
+      lastAtMs: Math.max(own?.lastAtMs ?? atMs, others?.lastAtMs ?? 0),
+    });
+  }
+  return heirs;
 }
 
 class Verification {
@@ -140,9 +165,10 @@ export async function verifyCopy(copy: Copy, options: VerifyOptions): Promise<Co
   const verification = new Verification(copy, options.readsBytes, await copy.sizes('packs/'));
   const total = histories.reduce((sum, { points }) => sum + points.length, 0);
   let [done, damagedPoints, isLatestWhole] = [0, 0, false];
+  let newestWhole: CopyReport['newestWhole'];
   for (const history of histories) {
     const numbers = new Set(history.points.map(({ number }) => number));
-    const found = new Map<Point, DamagedPoint>();
+    const found = new Map<Point, OwnDamage>();
     for (const point of history.points) {
       const damaged = await verification.check(history, point, numbers);
       if (damaged !== undefined) found.set(point, damaged);
@@ -151,20 +177,22 @@ export async function verifyCopy(copy: Copy, options: VerifyOptions): Promise<Co
     // A point that has expired meanwhile is not damaged.
     const left = new Set(found.size === 0 ? [] : (await copy.points(history.name)).map(fileOf));
     const broken = new Set<number>();
+    const heirs = heirsOf(found.size === 0 ? [] : history.points);
     for (const point of history.points) {
-      const damaged = left.has(point.file) ? found.get(point) : undefined;
-      if (damaged !== undefined) options.onDamage(damaged);
-      if (damaged !== undefined) damagedPoints++;
-      // Each point sends again what the one before has lacked.
-      const isInherited = damaged?.problems.some((problem) => problem !== LACKING);
-      if (isInherited || broken.has(point.parent)) broken.add(point.number);
+      if (found.size > 0 && !left.has(point.file)) continue;
+      const damaged = found.get(point);
+      const later = passesOn(damaged) ? heirs.get(point.number) : undefined;
+      if (damaged !== undefined) options.onDamage({ ...damaged, laterPoints: 0, ...later });
+      if (passesOn(damaged) || broken.has(point.parent)) broken.add(point.number);
       isLatestWhole = damaged === undefined && !broken.has(point.number);
+      if (isLatestWhole) newestWhole = { history: point.history, atMs: point.atMs };
+      else damagedPoints++;
     }
   }
   let packs = 0;
   for (const _ of verification.packs.ids()) packs++;
   const { rows, readBytes } = verification;
-  return { points: total, rows, packs, readBytes, damagedPoints, isLatestWhole };
+  return { points: total, rows, packs, readBytes, damagedPoints, isLatestWhole, newestWhole };
 }
 
 const fileOf = ({ file }: Point): string => file;

@@ -8,7 +8,7 @@ import { SITE_ROLE, type SiteRow } from '../../om/state/site-tables.js';
 import { FROZEN } from '../../om/state/tables.js';
 import { type Copy, isDamage } from '../format/copy.js';
 import { FileTable } from '../format/file-table.js';
-import { FORMAT_FILE, idIn, type Point, parsePoint, seriesTimeOf } from '../format/names.js';
+import { FORMAT_FILES, idIn, type Point, parsePoint, seriesTimeOf } from '../format/names.js';
 import { ahead } from '../format/point-rows.js';
 import {
   chainOf,
@@ -85,6 +85,8 @@ export class Audit {
   /** With `isSampled`, it also reads a random hundredth of the files back. */
   async run(isSampled: boolean): Promise<void> {
     const [session, site] = [this.#session, this.#site];
+    this.#outlet.checkClock();
+    await this.#copy.repairFormat(this.#outlet.options);
     const histories = await this.#readHistories();
     const expired = await this.#readNeeds(histories);
     const files = await this.#compare(isSampled);
@@ -208,7 +210,7 @@ export class Audit {
     if (untilMs === undefined || lockedUntilMs >= untilMs - settings.keepMs / 2) return;
     this.#outlet.checkClock();
     const points = await this.#copy.points(history ?? '', parsePoint(base?.file ?? '')?.number);
-    const own = [FORMAT_FILE, `histories/${history}`, base?.file, last?.file];
+    const own = [...FORMAT_FILES, `histories/${history}`, base?.file, last?.file];
     const names = new Set([...own, ...points.map(({ file }) => file)].filter((one) => !!one));
     // A base may have taken longer than its files were locked.
     const wantedMs = Math.max(untilMs, lockUntil(settings, this.#nowMs) ?? 0);

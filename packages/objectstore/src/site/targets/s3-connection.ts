@@ -134,10 +134,15 @@ export class S3Connection {
 
   #unreachable(cause: unknown): Error {
     const why = messageOf(cause) || `${(cause as NodeJS.ErrnoException).code}`;
+    const { origin } = this.#location.origin;
+    if (/wrong version number|packet length too long/.test(why)) {
+      const next = 'Check the port, or write http:// if the service has no certificate';
+      return unavailable(`${origin} does not answer with TLS`, next, cause);
+    }
     const next = /certificate/i.test(why)
       ? 'If it has a certificate of your own authority, name that with --ca-file'
       : 'Check the URL, the network, and that the service runs';
-    const problem = `${this.#location.origin.origin} cannot be reached: ${why}`;
+    const problem = `${origin} cannot be reached: ${why}`;
     return unavailable(problem, next, cause);
   }
 

@@ -83,7 +83,7 @@ export class S3Target implements Target {
     // Not every service says that it is the lock which it refuses.
     const isLock = lockUntilMs !== undefined && [400, 501].includes(reply.status);
     if (!isSuccess(reply))
-      throw this.#refusal(`write ${name}`, reply, isLock ? NO_LOCK : undefined);
+      throw this.#refusal(`write the file "${name}"`, reply, isLock ? NO_LOCK : undefined);
     await this.#learn(reply, name, signal);
   }
 
@@ -95,7 +95,7 @@ export class S3Target implements Target {
     if (await this.#learn(reply, name, signal)) return await this.get(name, signal, range);
     if (reply.status === 416) return Buffer.alloc(0);
     if (reply.status === 404 && /^NoSuch(Key|Version)$/.test(codeOf(reply) ?? '')) return undefined;
-    if (!isSuccess(reply)) throw this.#refusal(`read ${name}`, reply);
+    if (!isSuccess(reply)) throw this.#refusal(`read the file "${name}"`, reply);
     return range && reply.status !== 206 ? reply.body.subarray(range.start, range.end) : reply.body;
   }
 
@@ -124,7 +124,7 @@ export class S3Target implements Target {
       const reply = await this.#send('DELETE', name, { query: { versionId }, signal });
       if (isSuccess(reply) || reply.status === 404) continue;
       if (/^(AccessDenied|InvalidRequest|ObjectLocked)$/.test(codeOf(reply) ?? '')) return false;
-      throw this.#refusal(`delete ${name}`, reply);
+      throw this.#refusal(`delete the file "${name}"`, reply);
     }
     return true;
   }
@@ -224,7 +224,7 @@ export class S3Target implements Target {
     const message = textIn(body.toString('utf8', 0, 4096), 'Message')?.replace(/\.\s*$/, '');
     const said = [code, message].filter(Boolean).join(': ').slice(0, 300);
     const why = said === '' ? `status ${status}` : `status ${status}, ${said}`;
-    const problem = `${this.#location.url} does not ${what}: ${why}`;
+    const problem = `${this.#location.url} has refused to ${what}: ${why}`;
     const next =
       ADVICE.find(([pattern]) => pattern.test(said))?.[1] ??
       otherwise ??

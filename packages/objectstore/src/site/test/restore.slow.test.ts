@@ -218,6 +218,7 @@ test('a drill leaves the copy and the primary alone', async () => {
   await drill.client.put('data', 'tried', 'x');
   const { site, webhooks } = await drill.client.admin.status();
   assert.deepEqual([site, webhooks?.[0]?.backlog], [undefined, 0]);
+  assert.deepEqual(await codesOf(drill), ['SiteDetached']);
   assert.equal((await store.client.admin.site.sync()).role, 'primary');
   assert.equal(world.files('histories/').length, 1);
 });
@@ -273,6 +274,7 @@ test('a drive that is not mounted gets no file, and the copy goes on when it is 
   await store.client.put('data', 'second', 'two');
   await assert.rejects(store.client.admin.site.sync(), /there is no copy at.*mounted/);
   await assert.rejects(store.client.admin.site.sync({ handsOver: true }), /there is no copy/);
+  await assert.rejects(store.client.admin.site.set(world.access), /has vanished.*mounted.*--yes/);
   assert.deepEqual([world.files(), await codesOf(store)], [[], ['SiteFailing']]);
   const status = await store.client.admin.site.status();
   assert.deepEqual([status?.completeMs, status?.role], [completeMs, 'primary']);
@@ -308,6 +310,7 @@ test('a flipped bit costs the objects of its segment, and both sides name them',
   await drill.client.admin.site.follow(world.access);
   const promotion = await drill.client.admin.site.promote({ detaches: true });
   assert.deepEqual([promotion.lacking, promotion.completeMs], [lacking, undefined]);
+  await assert.rejects(drill.client.getBytes('data', 'a-single'), /was restored lacks the bytes/);
 
   for (const at of [100, 3.5 * 65_536]) world.flip(pack!, at);
   assert.equal((await restored.client.admin.site.follow(world.access)).lacking, undefined);

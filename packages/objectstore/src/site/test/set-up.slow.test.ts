@@ -12,7 +12,7 @@ test('a target with HTTPS needs a certificate that the store trusts, for its nam
   const issued = authority.issue({ commonName: 'vault', ipAddresses: ['127.0.0.1'] });
   const tls = { cert: issued.certificatePem, key: issued.keyPem };
   const vault = await world.start('vault', { buckets: ['vault'], s3: { port: 0, tls } });
-  const { client } = await world.start('source', { buckets: ['data'] });
+  const { client, endpoint: own } = await world.start('source', { buckets: ['data'] });
   const { site } = client.admin;
   await client.put('data', 'key', 'value');
   const access = { url: `${vault.endpoint}/vault/copy`, key: KEY, credentials: ROOT };
@@ -23,6 +23,8 @@ test('a target with HTTPS needs a certificate that the store trusts, for its nam
   await assert.rejects(site.set({ ...access, ca: other }), /certificate/);
   const url = access.url.replace('127.0.0.1', 'localhost');
   await assert.rejects(site.set({ ...access, url, ca }), /does not match certificate/);
+  const plain = `https://${new URL(own).host}/data`;
+  await assert.rejects(site.set({ ...access, url: plain }), /does not answer with TLS.*http:/);
   await site.set({ ...access, ca });
   await site.set({ url: access.url, key: KEY, keepMs: 86_400_000 });
   await site.sync();

@@ -65,6 +65,7 @@ scripted(
       if (round % 4 === 3) {
         const { leaderId } = await om.call('getMembers', {});
         const { machine } = nodes.find((one) => one.machine.node?.id === leaderId)!;
+        run.isCalm = false;
         machine.losePower();
         await run.sleep(1500);
         machine.release();
