@@ -14,9 +14,9 @@ export type { AuditReport, AuditSearchOptions } from './client/admin/audit.js';
 export type { DiskBackupReport } from './client/admin/backup.js';
 export type { NodeScrub, ScrubOptions, ScrubReport } from './client/admin/scrub.js';
 export {
+  type DeclaredSite,
   type FollowSiteOptions,
   type PromoteOptions,
-  type DeclaredSite,
   type SetSiteOptions,
   SiteCopy,
   type SyncSiteOptions,

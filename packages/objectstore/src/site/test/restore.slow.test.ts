@@ -337,9 +337,12 @@ test("a store refuses its own bucket, and two stores do not keep each other's co
     /needs an access key/,
   );
   await two.client.admin.site.set(at(one));
+  // Either store may be the first to get a file of its own copy.
+  const hasFound = async ({ client }: EmbeddedStore) =>
+    /own copy.*without end.*--except/.test(`${(await client.admin.site.status())?.failure}`);
   await eventually(
     'the loop is found',
-    async () => /own copy.*without end/.test(`${(await one.client.admin.site.status())?.failure}`),
+    async () => (await hasFound(one)) || (await hasFound(two)),
     WAIT_MS,
   );
 });
