@@ -19,7 +19,7 @@ const PAUSE_MS = { first: 4000, longest: 32_000 };
 const MAX_NODES = 256;
 const MIB = 1024 * 1024;
 
-interface NodeRecord {
+interface NodePace {
   /** The cost of the latest transfer. */
   msPerMib: number;
   /** The time for which transfers have lagged without a break. Concurrent ones count once. */
@@ -30,7 +30,7 @@ interface NodeRecord {
 
 export class SlowNodes {
   readonly #clock: Clock;
-  readonly #nodes = new Map<string, NodeRecord>();
+  readonly #nodes = new Map<string, NodePace>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -99,7 +99,7 @@ export class SlowNodes {
     return msPerMib > LAGGING_FACTOR * median;
   }
 
-  #recordOf(id: string): NodeRecord {
+  #recordOf(id: string): NodePace {
     let node = this.#nodes.get(id);
     if (node === undefined) {
       const [oldest = id] = this.#nodes.keys();
