@@ -14,10 +14,10 @@ export const FORCED_ROWS: readonly Row[] = [
   ['forced deletion: it adds a delete marker', FILE, '!bucket.versioning', 'true'],
   ['forced deletion: a folder is not refused', FILE, 'below.length > 0', 'false'],
   [
-    'forced deletion: it takes the keys that begin like its own',
-    FILE,
-    '!bucket.versioning) return [asked]',
-    'true) return (await list(key, 99)).map(({ key, versionId }) => ({ key, versionId }))',
+    'forced deletion: it takes a key that begins like its own',
+    's3/operations/delete-objects.ts',
+    'await forcedKeys(call, asked)',
+    "[...(await forcedKeys(call, asked)), ...(await forcedKeys(call, { key: key + '2' }))]",
   ],
 ];
 

@@ -104,10 +104,7 @@ const TESTED: readonly (readonly [Row, story: string])[] = [
     ],
     'a lost pack',
   ],
-  [
-    ['site, true: no file is read back', AUDIT, 'isSampled && random', 'false && random'],
-    'has rotted',
-  ],
+  [['site, true: no file is read back', AUDIT, 'SAMPLED_SHARE * 2 ** 32', '0'], 'has rotted'],
   [
     ['site, harmless: the notes have no limit', GUARD, 'total - covered > limit', 'false'],
     'a target that hangs',
@@ -205,8 +202,8 @@ const TESTED: readonly (readonly [Row, story: string])[] = [
     [
       'site, kept: a sparse pack is given up for a block that cannot be read',
       WRITER,
-      '[latest, view], this.#isIntact',
-      '[latest, view], this.#stays',
+      'exportRows(page, host.keyring, [latest, view], this.#isIntact)',
+      'exportRows(page, host.keyring, [latest, view], this.#stays)',
     ],
     'last readable copy',
   ],
