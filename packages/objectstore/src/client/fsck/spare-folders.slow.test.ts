@@ -25,7 +25,8 @@ async function loseReplacement(cluster: Cluster) {
   const holders = async (some: string[]) =>
     (await Promise.all(some.map(blockFilesIn))).flatMap((files, n) => (files[0] ? some[n]! : []));
   const { client } = await start();
-  const check = await fill(client, 'key');
+  // The copies of a smaller block go into packs.
+  const check = await fill(client, 'key', 2, 1_100_000);
   await eventually('two copies', async () => (await holders(disks)).length === 2, WAIT_MS);
   await untilNoFinding(client);
   await cluster.stop(0);

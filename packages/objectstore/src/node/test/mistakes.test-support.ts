@@ -7,8 +7,8 @@ import type { ObjectStore } from '../../client/object-store.js';
 import { WAIT_MS } from './cluster.test-support.js';
 
 /** Writes small and large keys in turn, and returns a check that reads them back. */
-export async function fill(store: ObjectStore, name: string, count = 2) {
-  const bodies = Array.from({ length: count }, (_, n) => randomBytes(n % 2 ? 600_000 : 1000));
+export async function fill(store: ObjectStore, name: string, count = 2, largeBytes = 600_000) {
+  const bodies = Array.from({ length: count }, (_, n) => randomBytes(n % 2 ? largeBytes : 1000));
   await store.createBucket('data', { ifMissing: true });
   for (const [n, body] of bodies.entries()) await store.put('data', `${name}${n}`, body);
   return async (reader: ObjectStore) => {
