@@ -85,6 +85,10 @@ export function acknowledgedBlocks(run: Run): Observer {
   };
 }
 
+/** A start gives a shard the sequence number of the last piece that has a trailer (O-52d). */
+const hasLastTrailer = (machine: Machine, report: ReplicaReport): boolean =>
+  filesThatRecover(machine, report.containerId, report.commitSequenceId).length > 0;
+
 /** The SCM acts on a heartbeat, so no crash may undo what one has reported. */
 export function heartbeats(run: Run): Observer {
   /** The containers and pipelines that each process has had a durable row for. */
@@ -100,11 +104,8 @@ export function heartbeats(run: Run): Observer {
       return knownTo(machine).has(`${report.containerId}`) ? undefined : 'no row';
     if (!PROGRESS.includes(row.state)) return undefined;
     const [volume, path] = findDisk(machine, row.diskId) ?? [];
-    // A start gives a shard the sequence number of the last piece that has a trailer (O-52d).
     const isRecovered = (): boolean =>
-      row.unindexedFrom !== undefined &&
-      (volume?.isHarmed === true ||
-        filesThatRecover(machine, report.containerId, report.commitSequenceId).length > 0);
+      row.unindexedFrom !== undefined && (volume?.isHarmed || hasLastTrailer(machine, report));
     const isBehind =
       PROGRESS.indexOf(row.state) < PROGRESS.indexOf(report.state) ||
       (row.deletionSequence < report.deletionSequence &&

@@ -236,7 +236,7 @@ test('a call that has timed out is not repeated on its connection', async () => 
   }
 });
 
-test('after a late call, entries are asked to leave their connection, and heartbeats are not', async () => {
+test('after a late call, entries are asked to move, and heartbeats are not', async () => {
   const { stubs, relay, stop } = await start();
   const groupId = GROUPS[0]!;
   const route = { from: 'n0', to: 'n1', groupId, identity: undefined };
