@@ -52,10 +52,18 @@ async function killServers(t: TestContext): Promise<void> {
 }
 
 /** Starts a `kontiki server` process and waits until it is ready. It is killed after the test. */
-export async function startServer(t: TestContext, ...args: string[]): Promise<ChildProcess> {
-  const child = spawn(process.execPath, [RUN, 'server', ...args], {
-    stdio: ['ignore', 'pipe', 'pipe'],
-  });
+export function startServer(t: TestContext, ...args: string[]): Promise<ChildProcess> {
+  return startServerWith(t, [], ...args);
+}
+
+/** The same through `wrapper`, a command that replaces itself with its further arguments. */
+export async function startServerWith(
+  t: TestContext,
+  wrapper: readonly string[],
+  ...args: string[]
+): Promise<ChildProcess> {
+  const [program = '', ...rest] = [...wrapper, process.execPath, RUN, 'server', ...args];
+  const child = spawn(program, rest, { stdio: ['ignore', 'pipe', 'pipe'] });
   running.set(t, [...(running.get(t) ?? []), child]);
   t.after(() => killServers(t));
   let err = '';

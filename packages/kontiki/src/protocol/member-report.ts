@@ -64,6 +64,7 @@ export interface MemberReport {
   readonly followerOutcomes?: FollowerOutcomes | undefined;
   readonly silenceSerial?: number;
   readonly isShortOfSpace?: boolean;
+  readonly room?: { readonly bytes: number; readonly index: number } | undefined;
 }
 
 /** A serial has 32 bits on the wire, and a peer may send the highest. */

@@ -7,6 +7,7 @@
  */
 import { mix, mixBytes } from '../typed/outcome-hash.js';
 import { type Connection, quoted, type Value } from './driver.js';
+import type { WriteMeter } from './write-meter.js';
 
 const FUNCTION = '_kontiki_changed';
 const TRIGGERS = `SELECT name FROM sqlite_temp_schema WHERE name GLOB '${FUNCTION}_*'`;
@@ -77,12 +78,17 @@ export class ChangeHash {
   #isSettled = false;
   #isHashing = false;
 
-  constructor(connection: Connection) {
+  /** The triggers also feed `meter`, and end a statement that exceeds its limits. */
+  constructor(connection: Connection, meter: WriteMeter) {
     this.#connection = connection;
-    const hashOf = (...values: Value[]): number => values.reduce(mixValue, 0);
-    connection.define(`${FUNCTION}_part`, true, hashOf);
+    const hashOf = (values: Value[], rows: number): number => {
+      meter.count(values, rows);
+      if (meter.isExceeded) throw meter.excess();
+      return values.reduce(mixValue, 0);
+    };
+    connection.define(`${FUNCTION}_part`, true, (...values) => hashOf(values, 0));
     connection.define(FUNCTION, false, (...values) => {
-      this.sum = (this.sum + hashOf(...values)) | 0;
+      this.sum = (this.sum + hashOf(values, 1)) | 0;
       return null;
     });
   }

@@ -169,8 +169,10 @@ export function loadDriver(name: string): Driver {
 const PRIMARY_CODES: Readonly<Record<number, string>> = {
   1: 'ERROR',
   7: 'NOMEM',
+  10: 'IOERR',
   11: 'CORRUPT',
   13: 'FULL',
+  14: 'CANTOPEN',
   18: 'TOOBIG',
   19: 'CONSTRAINT',
   20: 'MISMATCH',

@@ -8,6 +8,7 @@
 import type { CodeInfo } from '../statemachine/types.js';
 import { type Request, seedOf } from '../typed/messages.js';
 import type { Driver } from './driver.js';
+import { NO_WRITE_LIMITS, type WriteLimits } from './write-meter.js';
 
 export interface Rules {
   /**
@@ -23,7 +24,10 @@ export const FIRST_RULES: Rules = { isRevised: false, refusesNul: false };
 const REVISED: Rules = { isRevised: true, refusesNul: false };
 const REVISED_WITHOUT_NUL: Rules = { isRevised: true, refusesNul: true };
 
-/** The rules are in the byte that follows. */
+/**
+ * The byte that follows has the rules in its lowest bit. The other bits are 0, or the binary
+ * logarithm of the bytes that the command may write.
+ */
 const MARK = Uint8Array.of(0x9b, 0x53, 0x51, 0x4c);
 const BY_BYTE = [REVISED, REVISED_WITHOUT_NUL];
 
@@ -53,8 +57,25 @@ export function markRules(entry: Request, rules: Rules): void {
   seed[MARK.length] = BY_BYTE.indexOf(rules);
 }
 
-export function rulesOf(entry: Request): Rules {
+/** Call it after `markRules`. The limit is rounded down. Under the first rules there is none. */
+export function markWriteLimit(entry: Request, bytes: number): void {
+  const byte = byteOf(entry);
+  if (byte === undefined) return;
+  seedOf(entry)[MARK.length] = byte | (Math.min(127, Math.floor(Math.log2(bytes))) << 1);
+}
+
+function byteOf(entry: Request): number | undefined {
   const seed = seedOf(entry);
-  if (!MARK.every((byte, i) => seed[i] === byte)) return FIRST_RULES;
-  return BY_BYTE[seed[MARK.length] ?? -1] ?? FIRST_RULES;
+  return MARK.every((byte, i) => seed[i] === byte) ? seed[MARK.length] : undefined;
+}
+
+export function writeLimitsOf(entry: Request): WriteLimits {
+  const exponent = (byteOf(entry) ?? 0) >> 1;
+  const { rows, allowsOpenEnded } = NO_WRITE_LIMITS;
+  return exponent === 0 ? NO_WRITE_LIMITS : { bytes: 2 ** exponent, rows, allowsOpenEnded };
+}
+
+export function rulesOf(entry: Request): Rules {
+  const byte = byteOf(entry);
+  return byte === undefined ? FIRST_RULES : (BY_BYTE[byte & 1] ?? FIRST_RULES);
 }

@@ -11,17 +11,17 @@ import { StorageCorruptedError } from '../storage/errors.js';
 import { dirname, join } from '../storage/paths.js';
 import { DatabaseFullError } from '../typed/errors.js';
 import { describeEntry, Interpreter } from '../typed/interpreter.js';
-import { MIGRATE, parseEntry, type Request, timeOf } from '../typed/messages.js';
+import { isMigrateRequest, parseEntry, timeOf } from '../typed/messages.js';
 import { outcomeHashOf } from '../typed/outcome-hash.js';
 import { type Program, programAt } from '../typed/program.js';
-import { refusalOf } from '../typed/thrown.js';
 import type { TypedMachineOptions } from '../typed/types.js';
+import { Admission } from './admission.js';
 import { Checkpoints } from './checkpoints.js';
-import { DiskSpace, reserveOf } from './disk-space.js';
+import { DiskSpace } from './disk-space.js';
 import { type Driver, sqliteCodeOf } from './driver.js';
-import { commonRules, featuresOf, markRules, type Rules, rulesOf } from './entry-rules.js';
+import { commonRules, featuresOf, type Rules, rulesOf, writeLimitsOf } from './entry-rules.js';
 import { forgetLostDatabase, requireOwnDatabase } from './file-identity.js';
-import { tryGrowth } from './growth-trial.js';
+import { GroupSpace } from './group-space.js';
 import { inThread, prepareThread, type RunJob } from './job-thread.js';
 import { missingColumnsText } from './missing-columns.js';
 import { DATABASE_FILE } from './own-tables.js';
@@ -42,6 +42,7 @@ interface Opened {
   readonly state: SqliteState;
   readonly checkpoints: Checkpoints;
   readonly space: DiskSpace;
+  readonly admission: Admission;
   readonly slowQueries: SlowQueries;
   /** The copies, the digest and the slow query that are running. */
   readonly reads: Map<AbortController, Promise<unknown>>;
@@ -95,14 +96,22 @@ export class SqliteStateMachine extends DurableStateMachine {
   }
 
   override startTransaction(context: TransactionContext): Promise<void> | void {
+    const request = context.logData;
+    const restart = (): Promise<void> | void => {
+      context.logData = request;
+      return this.startTransaction(context);
+    };
+    // A checkpoint that has begun to write would give up during the trial of a long migration.
+    const pause = this.#opened?.checkpoints.pause;
+    if (pause !== undefined && isMigrateRequest(request)) return pause.then(restart);
     const started = this.#unlessFailed(this.#interpreter.startTransaction(context));
     return started instanceof Promise
-      ? started.then(() => this.#admit(context))
-      : this.#admit(context);
+      ? started.then(() => this.#admit(context, restart))
+      : this.#admit(context, restart);
   }
 
   applyTransaction(context: TransactionContext): Promise<Uint8Array> | Uint8Array {
-    const { state, checkpoints } = this.#open;
+    const { state, checkpoints, admission } = this.#open;
     if (checkpoints.pause !== undefined)
       return checkpoints.pause.then(() => this.applyTransaction(context));
     return state.session.must(() => {
@@ -110,9 +119,15 @@ export class SqliteStateMachine extends DurableStateMachine {
       const entry = parseEntry(context.logData);
       state.session.useRules(rulesOf(entry), Math.max(state.nowMs, timeOf(entry)));
       state.beginEntry(logEntry);
-      const { changes } = state.session;
-      const message = changes.during(() => this.#interpreter.applyTransaction(context));
-      this[OUTCOMES].lastHash = outcomeHashOf(message, this.#newest.codec, changes.sum);
+      const message = state.session.observe(writeLimitsOf(entry), () =>
+        this.#interpreter.applyTransaction(context),
+      );
+      this[OUTCOMES].lastHash = outcomeHashOf(
+        message,
+        this.#newest.codec,
+        state.session.changes.sum,
+      );
+      admission.applied(entry.name);
       if (state.session.failure !== undefined) throw state.session.failure;
       if (body !== undefined)
         state.replies.add(body.clientId, body.callId, { logIndex: logEntry.index, message });
@@ -145,13 +160,20 @@ export class SqliteStateMachine extends DurableStateMachine {
       isRead: () => reads.size > 0,
       commit: () => state?.commit(),
     });
+    const space = this.#spaceOf(path);
+    const group = new GroupSpace(this.server, () => ({
+      isShort: space.isShort,
+      roomBytes: space.roomBytes,
+      roomIndex: space.measuredIndex,
+    }));
+    const rules = { group, commonRules: () => this.#commonRules() };
     await forgetLostDatabase(this.fs, path);
     const withdrawDirectory = offerDirectory(this.#driver, directory);
     try {
       state = new SqliteState({
         ...shared,
         server: this.server,
-        commonRules: () => this.#commonRules(),
+        ...rules,
         mayShrink: () => reads.size === 0 && checkpoints.pause === undefined,
         onCommit: () => {
           checkpoints.check();
@@ -169,8 +191,15 @@ export class SqliteStateMachine extends DurableStateMachine {
       state?.close();
       throw corruptionOf(error, path) ?? error;
     }
-    const [space, slowQueries] = [this.#spaceOf(path), this.#slowQueriesOf(path)];
-    this.#opened = { path, state, checkpoints, space, slowQueries, reads, withdrawDirectory };
+    const parts = { state, checkpoints, space };
+    const admission = new Admission({
+      ...parts,
+      newest: this.#newest,
+      server: this.server,
+      ...rules,
+    });
+    const slowQueries = this.#slowQueriesOf(path);
+    this.#opened = { ...parts, path, admission, slowQueries, reads, withdrawDirectory };
     prepareThread(this.#driver);
     await space.measure();
     return state.position;
@@ -220,14 +249,17 @@ export class SqliteStateMachine extends DurableStateMachine {
     const onMeasured = (sizeBytes: number): void => {
       const { checkpoints, space, state } = this.#open;
       const { databaseBytes, copyBytes, isShort: isShortOfSpace } = space;
-      Object.assign(this.durableApi, { sizeBytes, copyBytes, isShortOfSpace });
+      const room = { bytes: space.roomBytes, index: space.measuredIndex };
+      Object.assign(this.durableApi, { sizeBytes, copyBytes, room, isShortOfSpace });
       state.shrink();
       if (sizeBytes - databaseBytes >= SURPLUS_BYTES && !state.pages.hasSurplus)
         checkpoints.force();
     };
     const { fs, logger, server } = this;
     const sizes = () => this.#open.state.pages;
-    return new DiskSpace({ fs, logger, runtime: server.runtime, path, sizes, onMeasured });
+    const committedIndex = () => this.#open.state.committedIndex;
+    const { runtime } = server;
+    return new DiskSpace({ fs, logger, runtime, path, committedIndex, sizes, onMeasured });
   }
 
   #slowQueriesOf(path: string): SlowQueries {
@@ -238,7 +270,13 @@ export class SqliteStateMachine extends DurableStateMachine {
       hasTables: () => this.#open.state.version > 0,
       whileReading: async (work) => {
         await this.#open.checkpoints.settle();
-        return this.#whileReading(work);
+        const error = new DatabaseFullError(
+          'the query was ended, since its temporary files, or the writes during it, have nearly ' +
+            'filled the disk: sort fewer rows, add an index, or enlarge the volume',
+        );
+        return this.#open.space.guard(error, (full) =>
+          this.#whileReading((closing) => work(AbortSignal.any([full, closing]))),
+        );
       },
       onCorruption: (error) => this.#fail(error),
     });
@@ -248,44 +286,15 @@ export class SqliteStateMachine extends DurableStateMachine {
     return commonRules(this.#driver, this.server.codeOfPeers?.().values());
   }
 
-  /** Completes the log entry that the interpreter has made of a request. */
-  #admit(context: TransactionContext): Promise<void> | void {
+  #admit(context: TransactionContext, restart: () => Promise<void> | void): Promise<void> | void {
     if (context.exception !== undefined) return;
-    const entry = parseEntry(context.logData);
-    markRules(entry, this.#commonRules());
-    const { checkpoints, space } = this.#open;
-    const shortIds = this.server.peersShortOfSpace?.() ?? [];
-    if (space.isShort) shortIds.push(this.server.id);
-    if (shortIds.length === 0) return;
-    if (checkpoints.pause !== undefined) return checkpoints.pause.then(() => this.#admit(context));
+    const { admission } = this.#open;
     try {
-      this.#requireRoom(entry, shortIds);
+      return admission.admit(context, restart);
     } catch (error) {
-      if (error instanceof DatabaseFullError) context.exception = refusalOf(error);
-      else this.#fail(toError(error));
+      this.#fail(toError(error));
+      return this.#unlessFailed(undefined);
     }
-    return this.#unlessFailed(undefined);
-  }
-
-  /** Throws DatabaseFullError. */
-  #requireRoom(entry: Request, shortIds: readonly string[]): void {
-    const { state, space } = this.#open;
-    if (entry.name === MIGRATE || entry.version !== state.version) return;
-    const nowMs = Math.max(state.nowMs, timeOf(entry));
-    // Of another member, the leader knows only that it has reached its reserve.
-    const freeBytes = Math.min(space.freeBytes, reserveOf(space.databaseBytes));
-    state.session.useRules(rulesOf(entry), nowMs);
-    const program = programAt(this.#newest, entry.version);
-    const growth = tryGrowth(state, program, entry, { nowMs, freeBytes });
-    if (growth === 'fits') return;
-    const problem =
-      growth === 'grows'
-        ? 'would add data: delete rows'
-        : 'changes more at once than there is space for: change fewer rows with each command';
-    throw new DatabaseFullError(
-      `the disk of ${shortIds.join(', ')} is nearly full, and ${entry.name} ${problem}, or ` +
-        'enlarge the volume',
-    );
   }
 
   /** Throws StateVersionError. A command may have dropped a table, so that only gets a warning. */

@@ -5,6 +5,7 @@ import type { Connection } from './driver.js';
 
 export const DATABASE_FILE = 'state.sqlite';
 const FORMAT = 1;
+export const CACHE_BYTES = 16 * 1024 * 1024;
 
 const SCHEMA = `
   BEGIN;
@@ -60,7 +61,8 @@ export function openTables(connection: Connection, path: string): Header {
   if (isNew) connection.exec('PRAGMA auto_vacuum = INCREMENTAL');
   else readHeader(connection, path);
   connection.exec(
-    'PRAGMA journal_mode = WAL; PRAGMA wal_autocheckpoint = 0; PRAGMA cache_size = -16384',
+    `PRAGMA journal_mode = WAL; PRAGMA wal_autocheckpoint = 0;
+     PRAGMA cache_size = -${CACHE_BYTES / 1024}`,
   );
   if (isNew) createTables(connection);
   return readHeader(connection, path);

@@ -1,5 +1,4 @@
 import { messageOf, toError } from '../common/errors.js';
-import { printable } from '../common/printable.js';
 import {
   QueryTimeoutError,
   ReadLimitError,
@@ -9,8 +8,9 @@ import {
 import { requireSynchronous, type StateAccess } from '../typed/interpreter.js';
 import type { Handler, Program } from '../typed/program.js';
 import { ChangeHash } from './change-hash.js';
+import { type ClockUser, CommandClock } from './command-clock.js';
 import { databaseOf, type Executor } from './database.js';
-import { replaceDateFunctions, storedDateFunctions } from './date-functions.js';
+import { storedDateFunctions } from './date-functions.js';
 import {
   type ArrayStatement,
   type Connection,
@@ -22,8 +22,10 @@ import {
 } from './driver.js';
 import { commonRules, type Rules } from './entry-rules.js';
 import { type Limits, limitsOf, queryMsOf } from './limits.js';
+import { Migration } from './migration.js';
 import { highestRowidProbe, isSequenceExhausted, limitRowids, ROWID_TEXT } from './rowid-limit.js';
 import { ReadBudget, readRows, type Wanted } from './rows.js';
+import { Savepoint } from './savepoint.js';
 import {
   CLOCK_ADVICE,
   differsText,
@@ -32,12 +34,11 @@ import {
   QUERY_WRITES,
   type SqlText,
 } from './sql-text.js';
-import { referrerOf, requireForeignKeys } from './table-rebuild.js';
 import type { SqlDatabase } from './types.js';
 import { boundValues } from './values.js';
+import { type WriteLimits, WriteMeter } from './write-meter.js';
 
 const STATEMENTS_MAX = 500;
-const OLD_MEMBERS = 'until all members run a release of Kontiki after 0.4.0';
 const NO_RESULT = { columns: [], rows: [], count: 0 };
 
 interface Parsed {
@@ -63,14 +64,6 @@ interface Call {
   doom: Error | undefined;
 }
 
-/** `initial` or `migrate`, while it runs. */
-interface Migration {
-  readonly isTrial: boolean;
-  readonly hasForeignKeys: boolean;
-  readonly droppedTables: Set<string>;
-  mustRestart: boolean;
-}
-
 export interface ChangeOptions {
   readonly program?: Program;
   /** Whether the changes are rolled back in the end. */
@@ -78,7 +71,7 @@ export interface ChangeOptions {
   /** Whether to do without the check of foreign keys that were off. */
   readonly skipsCheck?: boolean;
   /** For a caller that has a transaction open. It turns them on again itself. */
-  readonly setForeignKeys?: (isOn: boolean) => void;
+  readonly turnOffForeignKeys?: () => void;
 }
 
 /**
@@ -97,21 +90,20 @@ export class Session {
   readonly writes = { insertions: 0, deletions: 0 };
   readonly connection: Connection;
   readonly changes: ChangeHash;
+  /** What the latest call of `observe` has written. */
+  readonly meter = new WriteMeter();
   readonly #parsed = new Map<string, Parsed>();
-  readonly #savepoint: Record<'open' | 'rollBack' | 'release', Statement>;
+  readonly #savepoint: Savepoint;
+  readonly #clock: CommandClock;
   readonly #electionTimeoutMs: number | undefined;
   /** The rules for queries, which need not agree with those of other members. */
   readonly #ownRules: Rules;
   #commandRules: Rules;
   #commandMs = 0;
-  #originals: Connection | undefined;
   #facts: SchemaFacts | undefined;
   #call: Call | undefined;
   #migration: Migration | undefined;
   #running: SqlText | undefined;
-  /** What the running command has changed, and has not kept yet. */
-  #changed: SqlText['effect'] = 'none';
-  #dateRefusal: UnsupportedSqlError | undefined;
 
   constructor(driver: Driver, path: string, electionTimeoutMs?: number) {
     const connection = driver.open(path);
@@ -119,23 +111,13 @@ export class Session {
     this.#electionTimeoutMs = electionTimeoutMs;
     this.#ownRules = commonRules(driver);
     this.#commandRules = this.#ownRules;
-    this.changes = new ChangeHash(connection);
-    this.#savepoint = {
-      open: connection.prepare('SAVEPOINT command'),
-      rollBack: connection.prepare('ROLLBACK TO command'),
-      release: connection.prepare('RELEASE command'),
-    };
-    const originals = (): Connection => {
-      this.#originals ??= driver.open(':memory:');
-      return this.#originals;
-    };
-    replaceDateFunctions(connection, originals, {
-      now: (name) => this.#nowFor(name),
-      onTimeZone: (name) => {
-        if (this.#call?.kind !== 'query')
-          this.#refuseDate(differsText(`${name}() with a time zone`, 'store times in UTC'));
-      },
+    this.changes = new ChangeHash(connection, this.meter);
+    this.#savepoint = new Savepoint({
+      connection,
+      must: (work) => this.must(work),
+      onSchemaChange: () => this.#forgetSchema(),
     });
+    this.#clock = new CommandClock(driver, connection, () => this.#clockUser());
   }
 
   readonly #executor: Executor = {
@@ -174,6 +156,12 @@ export class Session {
     this.#commandMs = nowMs;
   }
 
+  /** Runs one entry or trial, outside any savepoint. `changes` and `meter` then describe it. */
+  observe<Result>(limits: WriteLimits, work: () => Result): Result {
+    this.meter.begin(limits);
+    return this.changes.during(work);
+  }
+
   begin(kind: Handler['kind'], program?: Program): StateAccess & { readonly root: SqlDatabase } {
     const limits = limitsOf(program);
     const isQuery = kind === 'query';
@@ -188,23 +176,20 @@ export class Session {
     return this.#access;
   }
 
-  /**
-   * Runs `initial`, or the steps of a migration, as one command. Foreign keys are on, so that their
-   * actions run. If a step turns them off, or drops a table to which another refers, all is rolled
-   * back and runs again without them, since SQLite cannot change that setting in a transaction.
-   */
+  /** Runs `initial`, or the steps of a migration, as one command. See `Migration`. */
   change(
     name: string,
     steps: readonly ((database: unknown) => unknown)[],
     options: ChangeOptions = {},
   ): void {
     if (this.#tryChange(name, steps, options, true)) return;
-    if (options.setForeignKeys === undefined) this.connection.exec('PRAGMA foreign_keys = OFF');
-    else options.setForeignKeys(false);
+    const { turnOffForeignKeys } = options;
+    if (turnOffForeignKeys === undefined) this.connection.exec('PRAGMA foreign_keys = OFF');
+    else turnOffForeignKeys();
     try {
       this.#tryChange(name, steps, options, false);
     } finally {
-      if (options.setForeignKeys === undefined) this.connection.exec('PRAGMA foreign_keys = ON');
+      if (turnOffForeignKeys === undefined) this.connection.exec('PRAGMA foreign_keys = ON');
     }
   }
 
@@ -221,7 +206,7 @@ export class Session {
 
   /** Rolls back what is not committed. */
   close(): void {
-    this.#originals?.close();
+    this.#clock.close();
     this.connection.close();
   }
 
@@ -232,19 +217,16 @@ export class Session {
     { program, isTrial = false, skipsCheck = false }: ChangeOptions,
     hasForeignKeys: boolean,
   ): boolean {
-    const migration = {
+    const migration = new Migration(this.connection, this.#commandRules, {
       isTrial,
       hasForeignKeys,
-      droppedTables: new Set<string>(),
-      mustRestart: false,
-    };
+    });
     const access = this.begin('command', program);
     this.#migration = migration;
     try {
       for (const step of steps) requireSynchronous(step(access.root), name);
       const keep = access.prepare();
-      if (!hasForeignKeys && !skipsCheck)
-        requireForeignKeys(this.connection, migration.droppedTables);
+      if (!skipsCheck) migration.requireForeignKeys();
       if (!isTrial) keep();
       return true;
     } catch (error) {
@@ -252,35 +234,20 @@ export class Session {
       throw error;
     } finally {
       this.#migration = undefined;
+      this.connection.exec('PRAGMA legacy_alter_table = OFF');
       access.end();
-      this.must(() => this.connection.exec('PRAGMA legacy_alter_table = OFF'));
     }
   }
 
   #atomically<Result>(work: () => Result): Result {
     if (this.#activeCall().kind === 'query') return work();
     this.#beforeChange('rows');
-    this.must(() => this.connection.exec('SAVEPOINT nested'));
-    try {
-      return work();
-    } catch (error) {
-      this.must(() => this.connection.exec('ROLLBACK TO nested'));
-      if (this.#changed === 'schema') this.#forgetSchema();
-      throw error;
-    } finally {
-      this.must(() => this.connection.exec('RELEASE nested'));
-    }
+    return this.#savepoint.nested(work);
   }
 
+  /** Throws the failure of the member, if there is one. */
   #endSavepoint(isKept: boolean): void {
-    const changed = this.#changed;
-    this.#changed = 'none';
-    if (changed === 'none' && this.failure === undefined) return;
-    if (changed === 'schema') this.#forgetSchema();
-    this.must(() => {
-      if (!isKept) this.#savepoint.rollBack.run();
-      this.#savepoint.release.run();
-    });
+    if (this.#savepoint.isOpen || this.failure !== undefined) this.#savepoint.end(isKept);
   }
 
   /** A statement keeps the names of the columns of `SELECT *`. */
@@ -303,9 +270,7 @@ export class Session {
     try {
       return parseSql(text, this.#migration !== undefined && this.#commandRules.isRevised);
     } catch (error) {
-      const waits = this.#migration !== undefined && !this.#commandRules.isRevised;
-      const note = `. No migration may turn off foreign keys ${OLD_MEMBERS}`;
-      return this.#refuse(messageOf(error) + (waits && this.#migration?.isTrial ? note : ''));
+      return this.#refuse(messageOf(error) + (this.#migration?.advice ?? ''));
     }
   }
 
@@ -345,12 +310,15 @@ export class Session {
     if (isWrite) this.#beforeChange(sql.effect);
     this.#running = sql;
     if (sql.inserts) this.writes.insertions++;
+    const { rows } = this.meter;
     const result = this.#translated(() =>
       readRows(statement, values, { wanted, isWrite }, this.#rowCheck(call)),
     );
     parsed.statement = statement;
     if (sql.inserts && result.count === 0) this.writes.insertions--;
     if (sql.deletes && result.count > 0) this.writes.deletions++;
+    // A virtual table has no triggers that would count its rows.
+    if (isWrite && this.meter.rows === rows) this.meter.count(values, 1);
     if (isWrite) this.#afterChange(sql, call);
     return sql.effect === 'rows' || result.count === 0 ? result : { ...result, count: 0 };
   }
@@ -362,30 +330,16 @@ export class Session {
       this.#refuse(differsText(sql.clockKeyword, CLOCK_ADVICE));
     if (sql.isTrigger && sql.namesSequence && call.rules.isRevised)
       this.#refuse('a trigger must not use sqlite_sequence: let a command do that');
-    if (this.#migration !== undefined) this.#admitToMigration(sql, call, this.#migration);
+    const obstacle = this.#migration && this.must(() => this.#migration?.obstacleOf(sql));
+    if (obstacle !== undefined) this.#doom(call, obstacle);
+    this.meter.isOpenEnded ||= sql.isOpenEnded;
+    if (this.meter.isExceeded) this.#doom(call, this.meter.excess());
     if (sql.effect === 'schema') return;
     // SQL's functions cannot use the connection while their statement runs.
     this.#facts ??= this.must(() => ({
       storedDateFunctions: storedDateFunctions(this.connection),
       highestRowid: highestRowidProbe(this.connection),
     }));
-  }
-
-  #admitToMigration({ control, droppedTable }: SqlText, call: Call, migration: Migration): void {
-    if (droppedTable !== undefined) migration.droppedTables.add(droppedTable);
-    if (!migration.hasForeignKeys) return;
-    const referrer =
-      droppedTable === undefined
-        ? undefined
-        : this.must(() => referrerOf(this.connection, droppedTable));
-    if (call.rules.isRevised && (control === 'foreignKeysOff' || referrer !== undefined)) {
-      migration.mustRestart = true;
-      this.#doom(call, new UnsupportedSqlError('the migration starts again, without foreign keys'));
-    }
-    if (migration.isTrial && referrer?.isChanged === true) {
-      const text = `DROP TABLE ${droppedTable} would change the rows of ${referrer.name}`;
-      this.#doom(call, new UnsupportedSqlError(printable(`${text}, ${OLD_MEMBERS}`)));
-    }
   }
 
   #requireTime(call: Call): void {
@@ -411,13 +365,12 @@ export class Session {
 
   #beforeChange(effect: SqlText['effect']): void {
     if (this.#call?.kind === 'query') this.#refuse(QUERY_WRITES);
-    if (this.#changed === 'none') this.must(() => this.#savepoint.open.run());
+    this.#savepoint.beforeChange(effect);
     this.must(() => this.changes.before(effect));
-    if (this.#changed !== 'schema') this.#changed = effect;
-    if (effect === 'schema') this.#forgetSchema();
   }
 
   #afterChange(sql: SqlText, call: Call): void {
+    if (this.meter.isExceeded) this.#doom(call, this.meter.excess());
     if (sql.effect === 'schema') this.#translated(() => limitRowids(this.connection));
     const probe = this.#facts?.highestRowid;
     if (!call.rules.isRevised || (probe === undefined && !sql.namesSequence)) return;
@@ -428,34 +381,26 @@ export class Session {
     if (isExhausted) this.#doom(call, new SqlError(ROWID_TEXT, 'SQLITE_CONSTRAINT_TRIGGER'));
   }
 
-  /** The time that a date function gets. Undefined stands for the clock of this machine. */
-  #nowFor(name: string): number | undefined {
+  #clockUser(): ClockUser | undefined {
     if (this.#call?.kind === 'query') return undefined;
-    if (!this.#commandRules.isRevised)
-      this.#refuseDate(differsText(`${name}() with 'now'`, CLOCK_ADVICE));
-    if (this.#running?.effect === 'schema' || this.#facts?.storedDateFunctions.has(name)) {
-      this.#refuseDate(
-        `${name}() cannot read the time in a change of the schema, or while an index, a ` +
-          `generated column or a CHECK calls that function: ${CLOCK_ADVICE}`,
-      );
-    }
-    return this.#commandMs;
-  }
-
-  #refuseDate(text: string): never {
-    this.#dateRefusal = new UnsupportedSqlError(text);
-    throw this.#dateRefusal;
+    return {
+      nowMs: this.#commandRules.isRevised ? this.#commandMs : undefined,
+      isStored: (name) =>
+        this.#running?.effect === 'schema' || this.#facts?.storedDateFunctions.has(name) === true,
+    };
   }
 
   #translated<Result>(work: () => Result): Result {
-    this.#dateRefusal = undefined;
+    this.#clock.refusal = undefined;
     const { sum } = this.changes;
+    const { bytes, rows } = this.meter;
     const hadTransaction = this.connection.isInTransaction;
     try {
       return work();
     } catch (error) {
       // Which rows a statement has reached before it failed depends on SQLite's plan.
       this.changes.sum = sum;
+      if (!this.meter.isExceeded) Object.assign(this.meter, { bytes, rows });
       throw this.#errorFor(error, hadTransaction && !this.connection.isInTransaction);
     }
   }
@@ -475,7 +420,9 @@ export class Session {
       if (this.#call !== undefined && this.#running?.effect !== 'none') this.#call.doom ??= thrown;
       return thrown;
     }
-    if (this.#dateRefusal !== undefined) this.#refuse(this.#dateRefusal.message);
+    if (this.#call?.kind === 'command' && this.meter.isExceeded)
+      this.#doom(this.#call, this.meter.excess());
+    if (this.#clock.refusal !== undefined) this.#refuse(this.#clock.refusal.message);
     return new SqlError(messageOf(thrown), code);
   }
 }

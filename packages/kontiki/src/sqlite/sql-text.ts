@@ -18,6 +18,11 @@ export interface SqlText {
   readonly effect: 'none' | 'rows' | 'schema';
   readonly inserts: boolean;
   readonly deletes: boolean;
+  /**
+   * Whether it may write any amount before a trigger sees a row: SQLite first collects the rows of
+   * `INSERT ... SELECT` in a temporary file, and a change of the schema runs no triggers.
+   */
+  readonly isOpenEnded: boolean;
   /** Why only a query may run it. */
   readonly nondeterminism: string | undefined;
   /** Such as `CURRENT_DATE`, if it has one. */
@@ -40,6 +45,7 @@ const TOKEN = new RegExp(
     .join('|'),
   'g',
 );
+const OPEN_ENDED = / INTO .* SELECT | RECURSIVE | WITH .* UNION /;
 const PARAMETER = /^(\?\d*|[:@$].+)$/;
 
 /**
@@ -206,6 +212,7 @@ function statementOf(
     effect: control !== undefined ? 'none' : !isOfRows ? 'schema' : writes ? 'rows' : 'none',
     inserts: isOfRows && words.includes(' INTO '),
     deletes: isOfRows && words.includes(' DELETE FROM '),
+    isOpenEnded: !isOfRows || OPEN_ENDED.test(words),
     clockKeyword: / (CURRENT_(?:TIMESTAMP|DATE|TIME)) /.exec(words)?.[1],
     namesSequence: / ["']?SQLITE_SEQUENCE /.test(words),
     isTrigger: words.startsWith(' CREATE TRIGGER '),

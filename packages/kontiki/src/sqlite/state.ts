@@ -6,11 +6,14 @@ import type { StateAccess, TypedState } from '../typed/interpreter.js';
 import type { Handler, Program } from '../typed/program.js';
 import type { Driver, Statement } from './driver.js';
 import type { Rules } from './entry-rules.js';
+import type { GroupSpace } from './group-space.js';
 import { missingColumnsText } from './missing-columns.js';
 import { openTables, WRITE_HEADER } from './own-tables.js';
 import { Pages } from './pages.js';
 import { initialSession, Session } from './session.js';
 import { StoredReplies } from './stored-replies.js';
+import { Trials } from './trial.js';
+import { NO_WRITE_LIMITS } from './write-meter.js';
 
 /** The commands of this time share a transaction, which writes each page once. */
 const COMMIT_MS = 100;
@@ -22,6 +25,7 @@ export interface SqliteStateOptions {
   readonly server: Pick<StateMachineServer, 'electionTimeoutMs' | 'retryCacheExpiryMs' | 'runtime'>;
   /** The rules that all members can follow now. */
   commonRules(): Rules;
+  readonly group: Pick<GroupSpace, 'refusal' | 'reserve' | 'roomBytes'>;
   /** Whether pages may be moved now, which adds to the write-ahead log. */
   mayShrink(): boolean;
   onCommit(): void;
@@ -37,9 +41,11 @@ export class SqliteState implements TypedState {
   version: number;
   nowMs: number;
   position: TermIndex;
+  committedIndex: number;
   readonly session: Session;
   readonly replies: StoredReplies;
   readonly pages: Pages;
+  readonly trials: Trials;
   readonly #options: SqliteStateOptions;
   readonly #writeHeader: Statement;
   /** Set while a transaction is open. */
@@ -57,8 +63,10 @@ export class SqliteState implements TypedState {
       const { version, nowMs, position } = openTables(connection, path);
       [this.version, this.nowMs, this.position] = [version, nowMs, position];
       this.#settled = position;
+      this.committedIndex = position.index;
       this.session.adoptSchema();
       this.pages = new Pages(connection);
+      this.trials = new Trials(this.session, this.pages, path);
       this.#writeHeader = connection.prepare(WRITE_HEADER);
       this.replies = new StoredReplies(
         connection,
@@ -74,31 +82,44 @@ export class SqliteState implements TypedState {
   create(program: Program): void {
     this.session.change('initial', [program.initial], {
       program,
-      setForeignKeys: (isOn) => this.#setForeignKeys(isOn),
+      turnOffForeignKeys: () => this.#setForeignKeys(false),
     });
   }
 
   migrate(steps: readonly ((state: unknown) => unknown)[], isTrial: boolean, to: Program): void {
-    const requireColumns = (): void => {
-      const missing = missingColumnsText(this.session.connection, this.#options.driver, to);
+    if (isTrial) this.#tryMigration(steps, to);
+    else {
+      this.session.change('migrate', steps, {
+        program: to,
+        // The trial has checked them, and an error now would stop every member.
+        skipsCheck: true,
+        turnOffForeignKeys: () => this.#setForeignKeys(false),
+      });
+    }
+  }
+
+  #tryMigration(steps: readonly ((state: unknown) => unknown)[], to: Program): void {
+    const { session, trials } = this;
+    const { commonRules, driver, group, server } = this.#options;
+    const lastStep = (): void => {
+      trials.noteSize();
+      const missing = missingColumnsText(session.connection, driver, to);
       if (missing !== undefined) throw new InvalidArgumentError(`afterwards ${missing}`);
     };
-    if (isTrial) {
-      const { clock } = this.#options.server.runtime;
-      this.advanceTo(this.position);
-      this.session.useRules(this.#options.commonRules(), Math.max(this.nowMs, clock.wallTimeMs()));
-    }
-    try {
-      this.session.change('migrate', isTrial ? [...steps, requireColumns] : steps, {
+    this.commit();
+    session.useRules(commonRules(), Math.max(this.nowMs, server.runtime.clock.wallTimeMs()));
+    const { roomBytes } = group;
+    const options = { limits: NO_WRITE_LIMITS, growthBytes: roomBytes, isSampled: true };
+    const { neededBytes } = trials.run(options, () =>
+      session.change('migrate', [...steps, lastStep], {
         program: to,
-        isTrial,
-        // The trial has checked them, and an error now would stop every member.
-        skipsCheck: !isTrial,
-        setForeignKeys: (isOn) => this.#setForeignKeys(isOn),
-      });
-    } finally {
-      if (isTrial) this.#setForeignKeys(true);
-    }
+        isTrial: true,
+        turnOffForeignKeys: () => trials.turnOffForeignKeys(),
+      }),
+    );
+    const what = `the migration to version ${to.version}`;
+    if (neededBytes > roomBytes) throw group.refusal(what, 'delete rows, or enlarge the volume');
+    group.reserve(this.position.index, neededBytes);
   }
 
   access(program: Program, kind: Handler['kind']): StateAccess {
@@ -172,6 +193,7 @@ export class SqliteState implements TypedState {
       this.replies.beforeCommit();
       this.#writeHeader.run(this.#settled.term, this.#settled.index, this.version, this.nowMs);
       connection.exec('COMMIT');
+      this.committedIndex = this.#settled.index;
       this.#options.onCommit();
     });
   }

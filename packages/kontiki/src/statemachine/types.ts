@@ -45,6 +45,18 @@ export interface StateMachineDigestApi {
   ): Promise<string | undefined> | string | undefined;
 }
 
+/**
+ * What a member has reported of its `durableApi`.
+ *
+ * @internal
+ */
+export interface MemberSpace {
+  readonly id: RaftPeerId;
+  readonly isShort: boolean;
+  readonly roomBytes: number;
+  readonly roomIndex: number;
+}
+
 /** The server, as its state machine sees it. */
 export interface StateMachineServer {
   readonly id: RaftPeerId;
@@ -74,11 +86,11 @@ export interface StateMachineServer {
    */
   codeOfPeers?(): ReadonlyMap<RaftPeerId, CodeInfo | undefined>;
   /**
-   * On the leader: the followers whose `durableApi.isShortOfSpace` is set.
+   * On the leader: the followers that have reported their disks.
    *
    * @internal
    */
-  peersShortOfSpace?(): RaftPeerId[];
+  spaceOfPeers?(): MemberSpace[];
   /**
    * On the leader: announces with its next request that the event loops of the members may be
    * blocked for long, so that no election follows. The result ends that: at once, or when a
@@ -182,6 +194,12 @@ export interface StateMachineDurableApi {
    * @internal
    */
   isShortOfSpace?: boolean;
+  /**
+   * The free space that one entry may take, and the last entry that this measurement includes.
+   *
+   * @internal
+   */
+  room?: { readonly bytes: number; readonly index: number };
 }
 
 /**

@@ -9,6 +9,7 @@ import type { CallOptions } from '../client/request-types.js';
 import { type OptionTypesOf, requireOptions, requireTimeout } from '../common/option-checks.js';
 import { printable } from '../common/printable.js';
 import type { Runtime } from '../common/runtime.js';
+import { StateMachineException } from '../protocol/exceptions.js';
 import type { RaftClientReply } from '../protocol/requests.js';
 import type { RetryAction, RetryEvent, RetryPolicy } from '../protocol/retry/policy.js';
 import { RETRY_FOREVER_NO_SLEEP } from '../protocol/retry/simple-policies.js';
@@ -153,8 +154,14 @@ class Caller {
       if (!needsMigration(reply.message)) return reply;
       const { version, codec } = this.#program;
       const migration = encodeRequest(requestHead(version, MIGRATE), null, codec);
-      decodeReply(this.#program, (await this.#raft.async().send(migration, call)).message);
+      const migrating = this.#raft.async().send(migration, call);
+      const [migrated] = await Promise.allSettled([migrating]);
+      const isRefused =
+        migrated.status === 'rejected' && migrated.reason instanceof StateMachineException;
+      if (!isRefused) decodeReply(this.#program, (await migrating).message);
       reply = await this.#queries.send({ ...query, member: undefined });
+      // A leader that has postponed the migration lets the old version run the queries that it has.
+      if (isRefused && needsMigration(reply.message)) throw migrated.reason;
       // A follower may know of an upgrade before the leader does.
       if (needsMigration(reply.message)) await this.#queries.pause();
     }

@@ -88,10 +88,11 @@ export class ReadLimitError extends KontikiError {
 }
 
 /**
- * A member's disk is nearly full, so the leader has refused a command that needs more space in
- * SQLite. Nothing was changed. Queries and deletions still work.
+ * A command, a migration or a slow query needs more space in SQLite than the disk of a member can
+ * spare. Nothing was changed. Queries and deletions still work.
  *
- * What to do: delete rows, a few thousand with each command, or enlarge the members' volumes.
+ * What to do: write less with each command, delete rows, a few thousand with each command, or
+ * enlarge the members' volumes.
  */
 export class DatabaseFullError extends KontikiError {
   /** Identifies this kind of error in every release. */

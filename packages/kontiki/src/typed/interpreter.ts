@@ -3,7 +3,7 @@ import type { Logger } from '../common/logger.js';
 import { printable } from '../common/printable.js';
 import type { CodeInfo, StateMachineServer, TransactionContext } from '../statemachine/types.js';
 import { LoggedContext } from './context.js';
-import { StateVersionError } from './errors.js';
+import { DatabaseFullError, StateVersionError } from './errors.js';
 import { codeInfoOf, commonProgram, requireAllCanApply } from './member-code.js';
 import {
   encodeEntry,
@@ -161,13 +161,18 @@ export class Interpreter {
 
   /**
    * The program that runs a request. That of a newer client is run by the highest version that all
-   * members have, if that version has a call of its name and kind. Throws StateVersionError.
+   * members have, if that version has a call of its name and kind. While the migration to that
+   * version is postponed, the state's version runs the calls that it has. Throws StateVersionError.
    */
   #programFor({ name, version }: Request, kind: Handler['kind']): Program {
     const stateVersion = this.#host.state().version;
     if (version <= stateVersion) return programAt(this.#newest, stateVersion);
     const server = this.#host.server();
     const common = commonProgram(server, this.#newest, this.codeInfo, { version, stateVersion });
+    if (common !== undefined && this.#gate.isPostponed(common.version, server.runtime.clock)) {
+      const current = programAt(this.#newest, stateVersion);
+      if (current.handlers.get(name)?.kind === kind) return current;
+    }
     if (common !== undefined && (name === MIGRATE || common.handlers.get(name)?.kind === kind))
       return common;
     const wanted = { name: kind === 'command' ? name : MIGRATE, version, stateVersion };
@@ -205,11 +210,17 @@ export class Interpreter {
     this.#requireAllCanApply(program, name, stateVersion);
     // `checkStateMachine` has no group, and takes no writes of the state machine.
     if (server.codeOfPeers !== undefined && !this.#gate.isOwn(context.logData)) {
-      const migrates = stateVersion > 0 && version > stateVersion;
-      const wait =
-        this.#gate.closed ??
-        (migrates ? this.#gate.migrate(server, stateVersion, program) : undefined);
-      if (wait !== undefined) return wait.then(() => this.#start(context));
+      const again = () => this.#start(context);
+      if (this.#gate.closed !== undefined) return this.#gate.closed.then(again);
+      if (stateVersion > 0 && version > stateVersion) {
+        return this.#gate.migrate(server, stateVersion, program).then(again, (error: unknown) => {
+          const isOld =
+            programAt(this.#newest, stateVersion).handlers.get(name)?.kind === 'command';
+          if (isOld && this.#gate.keepsFailing && this.#gate.isPostponed(version, clock))
+            return again();
+          throw error;
+        });
+      }
     }
     const entry = encodeEntry(request, version, Math.floor(clock.wallTimeMs()), random);
     if (version > stateVersion && previous !== undefined) {
@@ -299,7 +310,7 @@ export class Interpreter {
     }
   }
 
-  /** Throws StateVersionError. */
+  /** Throws StateVersionError, and in a trial DatabaseFullError. */
   #migrate(program: Program, isTrial: boolean): void {
     const { version } = program;
     const state = this.#host.state();
@@ -309,6 +320,10 @@ export class Interpreter {
     try {
       state.migrate(steps, isTrial, program);
     } catch (thrown) {
+      if (isTrial && thrown instanceof DatabaseFullError) {
+        this.#host.logger.log('error', thrown.message);
+        throw thrown;
+      }
       const error = loggable(thrown);
       const what = `the migration to version ${version} failed`;
       this.#host.logger.log('error', what, { error });

@@ -75,6 +75,10 @@ export function parseRequest(message: Uint8Array): Request {
   return parse(message, 0);
 }
 
+export function isMigrateRequest(message: Uint8Array): boolean {
+  return message[HEAD_BYTES - 1] === MIGRATE.length;
+}
+
 /** Throws InvalidInputError. */
 export function parseEntry(logData: Uint8Array): Request {
   return parse(logData, STAMP_BYTES);

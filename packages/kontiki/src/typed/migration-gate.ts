@@ -2,16 +2,22 @@ import { messageOf, toError } from '../common/errors.js';
 import type { Clock } from '../common/runtime.js';
 import { RaftIOException, StateMachineException } from '../protocol/exceptions.js';
 import type { StateMachineServer } from '../statemachine/types.js';
+import { DatabaseFullError } from './errors.js';
 import { encodeRequest, MIGRATE, requestHead } from './messages.js';
 import type { Program } from './program.js';
 import { errorOfRefusal } from './thrown.js';
 
 /**
- * A slow trial counts for this many times its own length. If it has failed, calls get its error
- * meanwhile. If it has cost the leadership, as with followers of 0.4.0, it counts for the next one.
+ * A slow trial counts for this many times its own length. If it has failed, the migration is
+ * postponed meanwhile. If it has cost the leadership, as with followers of 0.4.0, it counts for the
+ * next one.
  */
 const TRIAL_FACTOR = 20;
 const SLOW_TRIAL_MS = 150;
+/** So many failed trials fail their calls. After later ones, the old version runs the call. */
+const REPORTED_FAILURES = 3;
+/** The least pause after those, and after a trial that has found too little space. */
+const POSTPONED_MS = 5000;
 
 interface Trial {
   readonly version: number;
@@ -19,6 +25,8 @@ interface Trial {
   readonly index: number;
   readonly untilMs: number;
   readonly failure: Error | undefined;
+  /** How many trials of this version have failed in a row. */
+  readonly failureCount: number;
 }
 
 /**
@@ -50,7 +58,17 @@ export class MigrationGate {
     return this.#closed;
   }
 
-  /** Rejects with the StateVersionError of the trial, or with an interruption. */
+  /** Whether callers have been told often enough that the migration fails. */
+  get keepsFailing(): boolean {
+    return (this.#trial?.failureCount ?? 0) > REPORTED_FAILURES;
+  }
+
+  /** Whether the migration to `version` has failed, and is not tried again yet. */
+  isPostponed(version: number, clock: Clock): boolean {
+    return this.#recentTrial(version, clock)?.failure !== undefined;
+  }
+
+  /** Rejects with the error of the trial, or with an interruption. */
   migrate(server: StateMachineServer, from: number, to: Program): Promise<void> {
     const failure = this.#recentTrial(to.version, server.runtime.clock)?.failure;
     if (failure !== undefined) return Promise.reject(failure);
@@ -78,7 +96,11 @@ export class MigrationGate {
       const tookMs = clock.nowMs() - fromMs;
       const isSlow = tookMs >= SLOW_TRIAL_MS;
       if (!isSlow) this.#endSilence?.(false);
-      done = { version, index, untilMs: fromMs + (isSlow ? TRIAL_FACTOR * tookMs : 0), failure };
+      const before = this.#trial?.version === version ? this.#trial.failureCount : 0;
+      const failureCount = failure === undefined ? 0 : before + 1;
+      const waits = failure instanceof DatabaseFullError || failureCount > REPORTED_FAILURES;
+      const pauseMs = Math.max(waits ? POSTPONED_MS : 0, isSlow ? TRIAL_FACTOR * tookMs : 0);
+      done = { version, index, untilMs: fromMs + pauseMs, failure, failureCount };
       this.#trial = done;
     }
     if (done.failure !== undefined) throw done.failure;

@@ -1,8 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createDeferred } from '#src/runtime/deferred.js';
+import { nodeFileSystem } from '#src/runtime/index.js';
 import { testDrivers } from '#src/sqlite/drivers.test-support.js';
-import { defineSqliteMachine, QueryTimeoutError, ReadLimitError } from '#src/sqlite/index.js';
+import {
+  DatabaseFullError,
+  defineSqliteMachine,
+  QueryTimeoutError,
+  ReadLimitError,
+} from '#src/sqlite/index.js';
 import { oneNode, SERIES } from './one-node.test-support.js';
 
 const ENDLESS = [`${SERIES} SELECT count(*) FROM n`, Number.MAX_SAFE_INTEGER];
@@ -59,6 +65,20 @@ testDrivers('a statement without an end is killed at its deadline', async (drive
   const { message } = await endless;
   assert.throws(() => machine.decode(message), QueryTimeoutError);
   assert.deepEqual(await client.all(['SELECT count(*) AS n FROM t']), [{ n: 6 }]);
+});
+
+testDrivers('a slow query is ended before the disk is full', async (driver, t) => {
+  const [one, fileSystem] = [await oneNode(t), nodeFileSystem()];
+  let freeBytes = 2 ** 30;
+  fileSystem.freeBytes = async () => freeBytes;
+  const greedy = (db) => {
+    freeBytes = 2 ** 23;
+    return db.all(...ENDLESS);
+  };
+  const client = await one.start(machineOf(driver, {}, { greedy }), { fileSystem });
+  await client.add(1);
+  await assert.rejects(client.greedy(), DatabaseFullError);
+  assert.deepEqual(await client.all(['SELECT a FROM t']), [{ a: 1 }]);
 });
 
 test('a slow query needs a name of its own', () => {

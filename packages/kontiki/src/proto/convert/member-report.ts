@@ -13,7 +13,7 @@ function decodeIndex<T extends { readonly index: bigint }>(one: T) {
 
 export function encodeMemberReport(report: MemberReport): Uint8Array {
   const { verdict, round, digest, wantedEntries = 0, ...others } = report;
-  const { leaderOutcomes, followerOutcomes, ...rest } = others;
+  const { leaderOutcomes, followerOutcomes, room, ...rest } = others;
   return serialize(MemberReportProtoSchema, {
     ...rest,
     ...(verdict && {
@@ -21,6 +21,7 @@ export function encodeMemberReport(report: MemberReport): Uint8Array {
     }),
     ...(round && { round: encodeIndex(round) }),
     ...(digest && { digest }),
+    ...(room && { room: { bytes: room.bytes, index: BigInt(room.index) } }),
     wantedEntries: toUint64(wantedEntries),
     ...(leaderOutcomes && {
       leaderOutcomes: {
@@ -44,11 +45,12 @@ export function encodeMemberReport(report: MemberReport): Uint8Array {
 /** Throws MalformedMessageError, NumberOutOfRangeException. */
 export function decodeMemberReport(bytes: Uint8Array): MemberReport {
   const message = parseMessage(MemberReportProtoSchema, bytes);
-  const { verdict, round, wantedEntries, leaderOutcomes, followerOutcomes } = message;
+  const { verdict, round, room, wantedEntries, leaderOutcomes, followerOutcomes } = message;
   return {
     ...message,
     verdict: verdict && { ...decodeIndex(verdict), outcomes: verdict.outcomes.map(decodeIndex) },
     round: round && decodeIndex(round),
+    room: room && { bytes: room.bytes, index: Number(room.index) },
     wantedEntries: toInteger(wantedEntries),
     leaderOutcomes: leaderOutcomes && {
       oldestIndex: toInteger(leaderOutcomes.oldestIndex),

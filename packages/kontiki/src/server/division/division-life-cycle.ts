@@ -243,7 +243,7 @@ export class DivisionLifeCycle {
         this.#fail(error);
       },
       codeOfPeers: () => this.#core?.components.reports?.known.codes.peers ?? new Map(),
-      peersShortOfSpace: () => this.#core?.components.reports?.peersShortOfSpace() ?? [],
+      spaceOfPeers: () => this.#core?.components.reports?.spaceOfPeers() ?? [],
       announceSilence: () => this.#core?.components.reports?.silence.begin(),
       onStorage: (rootDirectory: string) => {
         this.#storageDirectory = rootDirectory;

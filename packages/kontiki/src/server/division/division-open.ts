@@ -73,7 +73,7 @@ export interface DivisionOpenOptions {
   /** Stops the division on behalf of the state machine. */
   fail(error: Error): void;
   readonly codeOfPeers: NonNullable<StateMachineServer['codeOfPeers']>;
-  readonly peersShortOfSpace: NonNullable<StateMachineServer['peersShortOfSpace']>;
+  readonly spaceOfPeers: NonNullable<StateMachineServer['spaceOfPeers']>;
   readonly announceSilence: NonNullable<StateMachineServer['announceSilence']>;
   readonly meter: DivisionMeter;
   /** Undefined while data streams are disabled. */
@@ -182,7 +182,7 @@ function serverOf(options: DivisionOpenOptions): StateMachineServer {
     fail,
     codeOfPeers,
     announceSilence,
-    peersShortOfSpace: options.peersShortOfSpace,
+    spaceOfPeers: options.spaceOfPeers,
     ...timeouts,
   };
 }

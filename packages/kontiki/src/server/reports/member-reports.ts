@@ -3,13 +3,18 @@ import { SparseWarnings } from '../../common/sparse-warnings.js';
 import type { RaftEngine } from '../../core/types.js';
 import { decodeMemberReport, encodeMemberReport } from '../../proto/convert/member-report.js';
 import type { AppendEntriesReplyMessage } from '../../proto/wire/types.js';
+import { allPeers } from '../../protocol/configuration.js';
 import type { RaftPeerId } from '../../protocol/ids.js';
 import type { LeaderOutcomes, MemberReport } from '../../protocol/member-report.js';
 import { RaftPeerRole } from '../../protocol/peer.js';
 import { type Outcomes, outcomesOf } from '../../statemachine/outcomes.js';
-import type { StateMachine } from '../../statemachine/types.js';
+import type { MemberSpace, StateMachine } from '../../statemachine/types.js';
 import type { StateReplacement } from '../snapshot/receive/state-replacement.js';
-import { AnnouncedSilence, type AnnouncedSilenceDependencies } from './announced-silence.js';
+import {
+  AnnouncedSilence,
+  type AnnouncedSilenceDependencies,
+  SILENCE_MAX_MS,
+} from './announced-silence.js';
 import { DigestRounds, type DigestRoundsDependencies, type Heard } from './digest-rounds.js';
 import { KnownMembers, type KnownMembersDependencies } from './known-members.js';
 import { OutcomeRounds } from './outcome-rounds.js';
@@ -20,8 +25,10 @@ import { isLaterVerdict } from './verdict.js';
 
 const ROUNDS_INTERVAL_MS = 200;
 const HAND_OVER_PAUSE_MS = 30_000;
-/** A member that is down or removed holds back no write for longer. */
-const SPACE_REPORT_MS = 10_000;
+/** A member that is down with a full disk holds back no write for longer. */
+const SHORT_REPORT_MS = 10_000;
+/** Any other report on space must outlast a pause of the leader. */
+const SPACE_REPORT_MS = SILENCE_MAX_MS + SHORT_REPORT_MS;
 
 /** What `MemberReports` uses of its division. */
 export type MemberReportsDependencies = KnownMembersDependencies &
@@ -115,14 +122,15 @@ export class MemberReports {
     return Math.min(appliedIndex, outcomes.nextIndex - 1);
   }
 
-  /** On the leader: the followers that have lately reported a disk that is nearly full. */
-  peersShortOfSpace(): RaftPeerId[] {
-    const ids: RaftPeerId[] = [];
-    for (const [id, { report, atMs }] of this.#leading?.heard ?? []) {
-      if (report.isShortOfSpace === true && this.#deps.nowMs() - atMs < SPACE_REPORT_MS)
-        ids.push(id);
-    }
-    return ids;
+  /** On the leader: what the followers have lately reported of their disks. */
+  spaceOfPeers(): MemberSpace[] {
+    return allPeers(this.#deps.engine.configuration).flatMap(({ id }) => {
+      const { report, atMs = 0 } = this.#leading?.heard.get(id) ?? {};
+      const { isShortOfSpace: isShort = false, room } = report ?? {};
+      const isRecent = this.#deps.nowMs() - atMs < (isShort ? SHORT_REPORT_MS : SPACE_REPORT_MS);
+      if (room === undefined || !isRecent) return [];
+      return { id, isShort, roomBytes: room.bytes, roomIndex: room.index };
+    });
   }
 
   /** The state machine has applied the command at `index`. */
@@ -204,6 +212,7 @@ export class MemberReports {
       urgesRound: wantedEntries === 0 && (count > this.#comparedReplacements || isUncompared),
       wantedEntries,
       isShortOfSpace: this.#deps.stateMachine.durableApi?.isShortOfSpace === true,
+      room: this.#deps.stateMachine.durableApi?.room,
       followerOutcomes: own?.outcomes.fromLeader(
         this.#deps.engine.currentTerm,
         report.leaderOutcomes,

@@ -141,6 +141,17 @@ test('after a migration has thrown, the old and a corrected version lose no writ
   }
 });
 
+test('while a migration keeps failing, the old version runs calls of new clients', async (t) => {
+  await using node = await (await starterOf(t, false))(failingAt(0));
+  await using old = await connect(v1, node.address);
+  await using current = await connect(v2, node.address);
+  await old.add(0);
+  for (let i = 0; i < 3; i++) await assert.rejects(current.add(0), /a bug/);
+  assert.equal(await current.total(), 0);
+  assert.equal(await current.add(1), 1);
+  await eventually('the migration', async () => (await current.total()) === 100, 30_000);
+});
+
 test('a server whose migration throws where that of the leader did not stops', async () => {
   let ofLast: StateMachineDefinition = failingAt(1);
   await using cluster = await MiniCluster.start({

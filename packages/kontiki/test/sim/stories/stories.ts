@@ -9,6 +9,7 @@ import { boundedLog, catchUp, shortAbsence, slowNewcomer } from './catch-up.js';
 import { crashes, flippedBit, foreignDatabase } from './crashes.js';
 import { digests, outvotedLeader, storeDigests } from './digests.js';
 import { differingOutcomes, ignoredOutcomes } from './outcomes.js';
+import { slowCalls } from './slow-calls.js';
 import { Stage } from './stage.js';
 import { hungLeader, idleFollowers, slowEverywhere } from './stalls.js';
 import { migrationUnderLoad, upgrades } from './upgrades.js';
@@ -31,6 +32,7 @@ const STORIES = {
   foreignDatabase,
   differingOutcomes,
   ignoredOutcomes,
+  slowCalls,
 };
 
 export type StoryName = keyof typeof STORIES;

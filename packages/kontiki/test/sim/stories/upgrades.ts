@@ -85,10 +85,14 @@ export async function upgrades(stage: Stage): Promise<void> {
   await stage.rest();
 }
 
-/** A migration that only some states allow meets the state of its trial, whatever is in flight. */
+/**
+ * A migration that only some states allow meets the state of its trial, whatever is in flight.
+ * While it keeps failing, the calls that the old version has succeed, after a few that report it.
+ */
 export async function migrationUnderLoad(stage: Stage): Promise<void> {
+  let isBroken = stage.random.chance(50);
   const migrate = (state: { n: number }) => {
-    if (state.n % 3 !== 0) throw new Error('not now');
+    if (state.n % 3 !== 0 || isBroken) throw new Error('not now');
     return state;
   };
   const choosy = defineStateMachine({
@@ -96,7 +100,7 @@ export async function migrationUnderLoad(stage: Stage): Promise<void> {
     previous: first,
     migrate,
     initial,
-    commands: { add },
+    commands: { add, last: add },
   });
   await stage.start((_id, context) => choosy.create(context));
   requireAllRun(stage);
@@ -104,15 +108,21 @@ export async function migrationUnderLoad(stage: Stage): Promise<void> {
     stage.repeat(1, async () => first.decode((await client.async().send(CALLS[0]!)).message)),
   );
   const client = stage.client();
-  for (let isMigrated = false; !isMigrated; ) {
+  const call = async (name: 'add' | 'last') => {
     await stage.sleep(50 + stage.random.below(50));
-    const outcome = await stage.settle(
+    const sent = client.io().send(choosy.encode(name));
+    return stage.settle(
       'a call',
-      client
-        .io()
-        .send(choosy.encode('add'))
-        .catch((error) => error),
+      sent.catch((error) => error),
     );
+  };
+  for (let i = 0; isBroken && i < 30; i++) {
+    const outcome = await call('add');
+    check(i < 3 || !(outcome instanceof Error), 'runnable log', () => `call ${i}: ${outcome}`);
+  }
+  isBroken = false;
+  for (let isMigrated = false; !isMigrated; ) {
+    const outcome = await call('last');
     isMigrated = !(outcome instanceof Error);
     check(isMigrated || /not now/.test(outcome.message), 'runnable log', () => outcome.message);
   }
