@@ -50,7 +50,7 @@ export async function serve<Calls>(
     dir: required('DATA'),
     options: { 'raft.server.rpc.timeout.min': '1s', 'raft.server.rpc.timeout.max': '2s' },
   });
-  const client = await connect(machine, node.address);
+  const client = await connect(machine, node.address, { connectTimeoutMs: 60_000 });
   let isStopping = false;
 
   async function answer(request: IncomingMessage): Promise<[status: number, body: unknown]> {

@@ -1,6 +1,6 @@
 import { isMisrouted, isOtherGroup } from '../protocol/misrouting.js';
 import type { Finding } from './finding.js';
-import { stallFinding } from './reported.js';
+import { migrationFinding, stallFinding } from './reported.js';
 import { bytesText } from './status.js';
 import { isServing, type MemberView, silenceOf } from './survey.js';
 
@@ -95,7 +95,7 @@ function failureFinding({ peer, info }: MemberView): Finding | undefined {
     const next = `choose the history to keep, then replace ${peer.id} or recover the group from it`;
     return { ...base, cause: 'splitGroup', what, next };
   }
-  if (/ENOSPC|EDQUOT|no space/i.test(failure)) {
+  if (/ENOSPC|EDQUOT|no space|disk is full/i.test(failure)) {
     const next = `free disk space on ${peer.id}, then restart it`;
     return { ...base, cause: 'fullDisk', what, next };
   }
@@ -235,6 +235,7 @@ export function memberFindings(members: readonly MemberView[]): Finding[] {
       noReplyFinding(member),
       failureFinding(member),
       stallFinding(member),
+      migrationFinding(member),
       clockFinding(member),
       ...diskFindings(member),
       ...linkFindings(member, serving),

@@ -37,8 +37,13 @@ export function stateFindings(survey: Survey): Finding[] {
     const difference = differenceOf(survey, id);
     if (difference === undefined) return [];
     const base = { severity: 'error', cause: 'stateDiffers', member: id } as const;
-    const entry = notesOf(bestInformed(survey))[`outcome.${id}`];
-    const cause = entry === undefined ? '' : `entry ${entry} had another outcome there, so `;
+    const notes = notesOf(bestInformed(survey));
+    const [entry, name, serving] = [`outcome.${id}`, `command.${id}`, 'serving'].map(
+      (key) => notes[key],
+    );
+    const named = name === undefined ? '' : ` (${name})`;
+    const cause =
+      entry === undefined ? '' : `entry ${entry}${named} had another outcome there, so `;
     if (difference === 'outvoted') {
       const what = `the state of ${id} differs from that of the majority`;
       return [{ ...base, what, next: `${cause}${SAME_CODE} run \`kontiki member resync ${id}\`` }];
@@ -46,8 +51,22 @@ export function stateFindings(survey: Survey): Finding[] {
     const what = `the state of ${id} differs from that of others, and no state has a majority`;
     const command = `\`kontiki member resync ${id} --from MEMBER\``;
     const choice = `choose the state to keep, and unless it is this one, run ${command}`;
-    return [{ ...base, what, next: `${cause}${SAME_CODE} ${choice}` }];
+    const seen = serving === undefined ? '' : `. Clients have seen the state of ${serving}`;
+    return [{ ...base, what, next: `${cause}${SAME_CODE} ${choice}${seen}` }];
   });
+}
+
+/** Only a leader tries a migration, so the failure that another member remembers is outdated. */
+export function migrationFinding(member: MemberView): Finding | undefined {
+  const failure = notesOf(member)['migration'];
+  if (failure === undefined || member.info?.role?.leaderInfo === undefined) return undefined;
+  return {
+    severity: 'error',
+    cause: 'error',
+    member: null,
+    what: `the group still runs its old version: ${failure}`,
+    next: 'correct the data or the migration, or roll the release back',
+  };
 }
 
 export function stallFinding(member: MemberView): Finding | undefined {

@@ -49,6 +49,7 @@ export interface DigestVerdict {
   readonly outvoted: RaftPeerId[];
   readonly disputed: RaftPeerId[];
   readonly outcomes: OutcomeDifference[];
+  readonly servingId?: RaftPeerId;
 }
 
 export interface MemberReport {

@@ -154,7 +154,7 @@ export class HostedGroups {
     if (stateMachine === undefined) {
       const what = `${groupId} is on disk, but there is no state machine for it`;
       const problem = `${what}, so it is not served`;
-      const flag = `--raftGroup ${groupId.uuid}`;
+      const flag = `--raftGroup ${groupId.uuid}, or "group" in startNode`;
       const next = `If it is the group that you mean, start with its id (${flag})`;
       this.#deps.logger.log(
         'warn',

@@ -139,6 +139,7 @@ export class Admission {
       return 'unknown';
     const [{ clock }, { shortIds }] = [server.runtime, group];
     const [record, quick] = [this.#recordOf(entry.name), quickLimitsOf(roomBytes)];
+    state.commit();
     const fromMs = clock.nowMs();
     const limits = turn === undefined ? record.quickLimitsAt(fromMs, roomBytes) : NO_WRITE_LIMITS;
     const growthBytes = shortIds.length > 0 ? DELETION_BYTES : roomBytes;
@@ -151,7 +152,9 @@ export class Admission {
       Math.max(meter.bytes, usage.ownBytes, Math.abs(usage.grownBytes) / 4) <= quick.bytes;
     const isQuick = isSmall && tookMs <= quick.ms;
     if (meter.isOpenEnded) record.sawOpenEnded();
-    record.tried(kind, clock.nowMs(), tookMs, isQuick);
+    record.tried(clock.nowMs(), tookMs, isQuick);
+    if (turn === undefined && tookMs > (server.electionTimeoutMs ?? 0) / 2)
+      record.sawBlocking(clock.nowMs(), tookMs);
     if (turn === undefined && !isQuick) return 'unknown';
     if (shortIds.length > 0 && isGrowth(usage, roomBytes)) {
       return new DatabaseFullError(
@@ -185,7 +188,6 @@ export class Admission {
     const context = new LoggedContext(entry, nowMs, state.position.index + 1);
     const before = { ...session.writes };
     let [hasThrown, replyBytes] = [false, 0];
-    state.commit();
     session.useRules(rulesOf(entry), nowMs);
     const cost = trials.run({ ...options, limits }, () => {
       const access = session.begin('command', program);

@@ -1,8 +1,9 @@
+import { createHash } from 'node:crypto';
 import { InvalidArgumentError } from '../common/errors.js';
 import { requireOptions } from '../common/option-checks.js';
 import { printable } from '../common/printable.js';
 import { definitionOf } from '../typed/define.js';
-import { type AnySpec, compile, type Program } from '../typed/program.js';
+import { type AnySpec, compile, type Program, SPEC } from '../typed/program.js';
 import type {
   CallsOf,
   Commands,
@@ -11,14 +12,25 @@ import type {
   StateMachineDefinition,
 } from '../typed/types.js';
 import { loadDriver } from './driver.js';
+import { SQL_FILES } from './drizzle.js';
 import { withLimits } from './limits.js';
 import { SqliteStateMachine } from './machine.js';
 import { initialSession } from './session.js';
 import type { Settled, SlowQueries, SqlDatabase, SqliteMachineSpec } from './types.js';
 
+const OPTIONS = { ...SPEC, driver: 'string', limits: 'any', slowQueries: 'object' } as const;
+
+/** Covers the files of `drizzleMigrations`, and of any other function its own text. */
+function withMigrationHash(program: Program): Program {
+  const { migrate } = program;
+  if (migrate === undefined) return program;
+  const text = String((migrate as { [SQL_FILES]?: string[] })[SQL_FILES] ?? migrate);
+  const hash = createHash('sha256').update(text.replace(/\s+/g, ''));
+  return { ...program, migrationHash: hash.digest('base64').slice(0, 12) };
+}
+
 /** To a client, a slow query is a query like any other. Throws InvalidArgumentError. */
 function compileAll(given: AnySpec, slow: SlowQueries, driver: string): Program {
-  requireOptions('defineSqliteMachine', { slowQueries: slow }, { slowQueries: 'object' });
   if (Object.keys(slow).length === 0) return compile(given, driver);
   const queries = Object.entries(given.queries ?? {}).map(([name, run]) => [
     name,
@@ -63,8 +75,10 @@ export function defineSqliteMachine<
         "'better-sqlite3': threads load it too",
     );
   }
+  requireOptions('defineSqliteMachine', spec, OPTIONS);
   const { driver, limits, slowQueries, ...rest } = spec;
-  const program = withLimits(compileAll(rest as AnySpec, slowQueries ?? {}, driver), limits);
+  const compiled = compileAll(rest as AnySpec, slowQueries ?? {}, driver);
+  const program = withLimits(withMigrationHash(compiled), limits);
   return definitionOf(program, {
     initial: () => initialSession(loadDriver(driver), program).begin('command').root,
     create: (options = {}) => new SqliteStateMachine(program, loadDriver(driver), options),

@@ -3,7 +3,9 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { InvalidArgumentError, messageOf } from '../common/errors.js';
 import { type OptionTypesOf, requireOptions, suggestionFor } from '../common/option-checks.js';
+import { printable } from '../common/printable.js';
 import { join } from '../storage/paths.js';
+import { SqlError, UnsupportedSqlError } from '../typed/errors.js';
 import { requireSynchronous } from '../typed/interpreter.js';
 import { type Executor, executorOf } from './database.js';
 import { objectsOf } from './rows.js';
@@ -63,6 +65,26 @@ export interface DrizzleMigrationRange {
 
 const RANGE: OptionTypesOf<DrizzleMigrationRange> = { after: 'string', through: 'string' };
 
+/** Where the result of `drizzleMigrations` has the texts of its files. */
+export const SQL_FILES = Symbol.for('kontiki.sqlite.files');
+const BREAKPOINT = /--> statement-breakpoint$/m;
+const STATEMENT_CHARACTERS = 200;
+
+function runFile(database: SqlDatabase, name: string, text: string): void {
+  for (const statement of text.split(BREAKPOINT)) {
+    try {
+      database.exec(statement);
+    } catch (error) {
+      if (!(error instanceof SqlError || error instanceof UnsupportedSqlError)) throw error;
+      const start = printable(statement.trim().replace(/\s+/g, ' ').slice(0, STATEMENT_CHARACTERS));
+      const message = `${error.message}. Correct ${name}.sql at: ${start}`;
+      throw error instanceof SqlError
+        ? new SqlError(message, error.sqliteCode)
+        : new UnsupportedSqlError(message);
+    }
+  }
+}
+
 function refuse(problem: string, cause?: unknown): never {
   throw new InvalidArgumentError(`drizzleMigrations: ${problem}`, { cause });
 }
@@ -86,7 +108,9 @@ export function drizzleMigrations(
   folder: string | URL,
   range: DrizzleMigrationRange,
 ): (database: SqlDatabase) => void {
-  requireOptions('drizzleMigrations', range ?? null, RANGE);
+  requireOptions('drizzleMigrations', range, RANGE);
+  if (range?.through === undefined)
+    refuse("name the last file of this version, as in { through: '0000_tables' }");
   const path = folder instanceof URL ? fileURLToPath(folder) : folder;
   const names = read(join(path, 'meta/_journal.json'), (text) =>
     (JSON.parse(text) as { entries: { tag: string }[] }).entries.map(({ tag }) => tag),
@@ -97,8 +121,10 @@ export function drizzleMigrations(
   const { after, through } = range;
   const [start, end] = [after === undefined ? 0 : endOf(after), endOf(through)];
   if (start >= end) refuse(`"${through}" does not come after "${after}"`);
-  const texts = names.slice(start, end).map((name) => read(join(path, `${name}.sql`), String));
-  return (database) => {
-    for (const text of texts) database.exec(text);
+  const chosen = names.slice(start, end);
+  const texts = chosen.map((name) => read(join(path, `${name}.sql`), String));
+  const run = (database: SqlDatabase): void => {
+    for (const [i, name] of chosen.entries()) runFile(database, name, texts[i] ?? '');
   };
+  return Object.assign(run, { [SQL_FILES]: texts });
 }

@@ -29,7 +29,6 @@ const REVISED_WITHOUT_NUL: Rules = { isRevised: true, refusesNul: true };
  * logarithm of the bytes that the command may write.
  */
 const MARK = Uint8Array.of(0x9b, 0x53, 0x51, 0x4c);
-const BY_BYTE = [REVISED, REVISED_WITHOUT_NUL];
 
 const REVISED_FEATURE = 'sql-rules-2';
 const CUTS_TEXT_FEATURE = 'sql-cuts-text';
@@ -54,7 +53,7 @@ export function markRules(entry: Request, rules: Rules): void {
   if (!rules.isRevised) return;
   const seed = seedOf(entry);
   seed.set(MARK);
-  seed[MARK.length] = BY_BYTE.indexOf(rules);
+  seed[MARK.length] = Number(rules.refusesNul);
 }
 
 /** Call it after `markRules`. The limit is rounded down. Under the first rules there is none. */
@@ -77,5 +76,6 @@ export function writeLimitsOf(entry: Request): WriteLimits {
 
 export function rulesOf(entry: Request): Rules {
   const byte = byteOf(entry);
-  return byte === undefined ? FIRST_RULES : (BY_BYTE[byte & 1] ?? FIRST_RULES);
+  if (byte === undefined) return FIRST_RULES;
+  return byte % 2 === 1 ? REVISED_WITHOUT_NUL : REVISED;
 }

@@ -21,6 +21,8 @@ export interface KyselyAdapter {
 }
 
 function argumentsOf(query: KyselyQuery<unknown>): [string, ...SqlParameter[]] {
+  if (Object(query).isRawBuilder === true)
+    throw new InvalidArgumentError('kyselyAdapter: end a `sql` template with .compile(kysely)');
   const { sql, parameters } =
     'compile' in Object(query) ? (query as Builder).compile() : Object(query);
   if (typeof sql === 'string' && Array.isArray(parameters)) return [sql, ...parameters];

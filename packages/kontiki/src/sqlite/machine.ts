@@ -6,12 +6,18 @@ import { Semaphore } from '../runtime/semaphore.js';
 import { DurableStateMachine } from '../statemachine/durable-state-machine.js';
 import { OUTCOMES } from '../statemachine/outcomes.js';
 import { REFUSED_CODE } from '../statemachine/refused-code.js';
-import type { CodeInfo, StateMachineDigestApi, TransactionContext } from '../statemachine/types.js';
+import type {
+  CodeInfo,
+  StateMachineDigestApi,
+  StateMachineServer,
+  TransactionContext,
+} from '../statemachine/types.js';
 import { StorageCorruptedError } from '../storage/errors.js';
 import { dirname, join } from '../storage/paths.js';
+import type { RaftStorage } from '../storage/types.js';
 import { DatabaseFullError } from '../typed/errors.js';
 import { describeEntry, Interpreter } from '../typed/interpreter.js';
-import { isMigrateRequest, parseEntry, timeOf } from '../typed/messages.js';
+import { isMigrateRequest, MIGRATE, parseEntry, timeOf } from '../typed/messages.js';
 import { outcomeHashOf } from '../typed/outcome-hash.js';
 import { type Program, programAt } from '../typed/program.js';
 import type { TypedMachineOptions } from '../typed/types.js';
@@ -23,8 +29,8 @@ import { commonRules, featuresOf, type Rules, rulesOf, writeLimitsOf } from './e
 import { forgetLostDatabase, requireOwnDatabase } from './file-identity.js';
 import { GroupSpace } from './group-space.js';
 import { inThread, prepareThread, type RunJob } from './job-thread.js';
-import { missingColumnsText } from './missing-columns.js';
 import { DATABASE_FILE } from './own-tables.js';
+import { schemaGapsOf } from './schema-gaps.js';
 import { initialSession } from './session.js';
 import { SlowQueries } from './slow-queries.js';
 import { SqliteState } from './state.js';
@@ -36,6 +42,8 @@ const copyPermits = new Semaphore(READS_MAX);
 let digestCount = 0;
 /** A checkpoint runs as soon as it would make the file this much smaller. */
 const SURPLUS_BYTES = 1024 * 1024;
+/** A command that blocks for this long is logged: as a warning, and at ten times that as an error. */
+const BLOCKING_MS = 1000;
 
 interface Opened {
   readonly path: string;
@@ -65,6 +73,7 @@ export class SqliteStateMachine extends DurableStateMachine {
   readonly #driver: Driver;
   readonly #interpreter: Interpreter;
   #opened: Opened | undefined;
+  #currentDirectory = '';
 
   constructor(program: Program, driver: Driver, { fileSystem, logger }: TypedMachineOptions) {
     super({ ...(fileSystem && { fs: fileSystem }), ...(logger && { logger }) });
@@ -95,6 +104,16 @@ export class SqliteStateMachine extends DurableStateMachine {
     return this.#opened?.state.session.refusal;
   }
 
+  /** @internal */
+  get migrationFailure(): string | undefined {
+    return this.#opened && this.#interpreter.migrationFailure;
+  }
+
+  override initialize(server: StateMachineServer, storage: RaftStorage): Promise<void> {
+    this.#currentDirectory = storage.currentDirectory;
+    return super.initialize(server, storage);
+  }
+
   override startTransaction(context: TransactionContext): Promise<void> | void {
     const request = context.logData;
     const restart = (): Promise<void> | void => {
@@ -111,29 +130,39 @@ export class SqliteStateMachine extends DurableStateMachine {
   }
 
   applyTransaction(context: TransactionContext): Promise<Uint8Array> | Uint8Array {
-    const { state, checkpoints, admission } = this.#open;
+    const { state, checkpoints } = this.#open;
     if (checkpoints.pause !== undefined)
       return checkpoints.pause.then(() => this.applyTransaction(context));
-    return state.session.must(() => {
-      const { logEntry = this.lastAppliedTermIndex, body } = context;
-      const entry = parseEntry(context.logData);
-      state.session.useRules(rulesOf(entry), Math.max(state.nowMs, timeOf(entry)));
-      state.beginEntry(logEntry);
-      const message = state.session.observe(writeLimitsOf(entry), () =>
-        this.#interpreter.applyTransaction(context),
-      );
-      this[OUTCOMES].lastHash = outcomeHashOf(
-        message,
-        this.#newest.codec,
-        state.session.changes.sum,
-      );
-      admission.applied(entry.name);
-      if (state.session.failure !== undefined) throw state.session.failure;
-      if (body !== undefined)
-        state.replies.add(body.clientId, body.callId, { logIndex: logEntry.index, message });
-      state.endEntry();
-      return message;
-    });
+    return state.session.must(() => this.#apply(context));
+  }
+
+  #apply(context: TransactionContext): Uint8Array {
+    const { state, admission } = this.#open;
+    const { session, version } = state;
+    const { logEntry = this.lastAppliedTermIndex, body } = context;
+    const entry = parseEntry(context.logData);
+    const fromMs = performance.now();
+    session.useRules(rulesOf(entry), Math.max(state.nowMs, timeOf(entry)));
+    state.beginEntry(logEntry);
+    const message = session.observe(writeLimitsOf(entry), () =>
+      this.#interpreter.applyTransaction(context),
+    );
+    this[OUTCOMES].lastHash = outcomeHashOf(message, this.#newest.codec, session.changes.sum);
+    admission.applied(entry.name);
+    if (session.failure !== undefined) throw session.failure;
+    if (body !== undefined)
+      state.replies.add(body.clientId, body.callId, { logIndex: logEntry.index, message });
+    state.endEntry();
+    if (version === state.version) this.#logBlocking(entry.name, performance.now() - fromMs);
+    else if (version > 0) this.#checkDefinition(state, 'error', 'Add a version that creates them');
+    return message;
+  }
+
+  #logBlocking(name: string, tookMs: number): void {
+    if (tookMs < BLOCKING_MS || name === MIGRATE) return;
+    const text = `the command ${name} has blocked the server for ${Math.round(tookMs / 1000)} s`;
+    const level = tookMs < 10 * BLOCKING_MS ? 'warn' : 'error';
+    this.logger.log(level, `${text}: change fewer rows with each command, or add an index`);
   }
 
   query(message: Uint8Array): Promise<Uint8Array> | Uint8Array {
@@ -180,11 +209,10 @@ export class SqliteStateMachine extends DurableStateMachine {
           void this.#opened?.space.measure();
         },
       });
-      const { fs, logger } = this;
-      await requireOwnDatabase({ fs, logger }, state.session.connection, path, () =>
-        this.#sync(path),
-      );
-      if (state.version > 0) this.#checkDefinition(state);
+      const files = { fs: this.fs, logger: this.logger, currentDirectory: this.#currentDirectory };
+      await requireOwnDatabase(files, state.session.connection, path, () => this.#sync(path));
+      const next = `If you have changed version ${state.version}, undo that, and add one with "migrate"`;
+      if (state.version > 0) this.#checkDefinition(state, 'warn', next);
       this.durableApi.sizeBytes = (await this.fs.stat(path)).sizeBytes;
     } catch (error) {
       withdrawDirectory();
@@ -297,13 +325,11 @@ export class SqliteStateMachine extends DurableStateMachine {
     }
   }
 
-  /** Throws StateVersionError. A command may have dropped a table, so that only gets a warning. */
-  #checkDefinition({ session, version }: SqliteState): void {
-    const program = programAt(this.#newest, version);
-    const missing = missingColumnsText(session.connection, this.#driver, program);
-    if (missing === undefined) return;
-    const next = `If you have changed version ${version}, undo that, and add one with "migrate"`;
-    this.logger.log('warn', `${missing}. ${next}`);
+  /** Throws StateVersionError. A command may have dropped a table, so that is only logged. */
+  #checkDefinition({ session, version }: SqliteState, level: 'warn' | 'error', next: string): void {
+    const gaps = schemaGapsOf(session.connection, this.#driver, programAt(this.#newest, version));
+    const gap = gaps.columns ?? gaps.definitions;
+    if (gap !== undefined) this.logger.log(level, `${gap}. ${next}`);
   }
 
   get #open(): Opened {

@@ -1,9 +1,9 @@
 import { printable } from '../common/printable.js';
 import { UnsupportedSqlError } from '../typed/errors.js';
-import type { Connection } from './driver.js';
+import type { Connection, Row } from './driver.js';
 import type { Rules } from './entry-rules.js';
 import type { SqlText } from './sql-text.js';
-import { referrerOf, requireForeignKeys } from './table-rebuild.js';
+import { referrerOf, requireForeignKeys, restoreSequences, sequencesOf } from './table-rebuild.js';
 
 const OLD_MEMBERS = 'until all members run a release of Kontiki after 0.4.0';
 
@@ -19,6 +19,10 @@ export class Migration {
   readonly #isTrial: boolean;
   readonly #hasForeignKeys: boolean;
   readonly #droppedTables = new Set<string>();
+  /** The counters of AUTOINCREMENT before the first statement that drops or renames a table. */
+  #sequences: Row[] | undefined;
+  #hasRenamed = false;
+  #setsSequences = false;
 
   constructor(
     connection: Connection,
@@ -38,7 +42,11 @@ export class Migration {
   }
 
   /** Call it before each statement. Returns the error that ends this run, if any. */
-  obstacleOf({ control, droppedTable }: SqlText): Error | undefined {
+  obstacleOf({ control, droppedTable, renamesTable, namesSequence }: SqlText): Error | undefined {
+    if (droppedTable !== undefined || renamesTable)
+      this.#sequences ??= sequencesOf(this.#connection);
+    this.#hasRenamed ||= renamesTable;
+    this.#setsSequences ||= namesSequence;
     if (droppedTable !== undefined) this.#droppedTables.add(droppedTable);
     if (!this.#hasForeignKeys) return undefined;
     const referrer =
@@ -50,6 +58,13 @@ export class Migration {
     if (!this.#isTrial || referrer?.isChanged !== true) return undefined;
     const text = `DROP TABLE ${droppedTable} would change the rows of ${referrer.name}`;
     return new UnsupportedSqlError(printable(`${text}, ${OLD_MEMBERS}`));
+  }
+
+  /** Call it after the last step. A rebuilt table must not reuse the ids of deleted rows. */
+  keepSequences(): void {
+    const isRebuild = this.#hasRenamed && this.#droppedTables.size > 0;
+    if (isRebuild && this.#rules.isRevised && !this.#setsSequences)
+      restoreSequences(this.#connection, this.#sequences ?? []);
   }
 
   /** Call it after the last step. Throws InvalidArgumentError. */

@@ -4,6 +4,8 @@ import { eq, relations, sql } from 'drizzle-orm';
 import { drizzle } from 'drizzle-orm/durable-sqlite';
 import { integer, sqliteTable, text } from 'drizzle-orm/sqlite-core';
 import { Kysely, sql as raw, SqliteDialect } from 'kysely';
+import { jsonCodec } from '../typed/codec.js';
+import { defineSqliteMachine } from './define.js';
 import { testDrivers } from './drivers.test-support.js';
 import { drizzleAdapter, drizzleMigrations, kyselyAdapter, kyselyDatabase } from './index.js';
 import { sessionWith } from './session.test-support.js';
@@ -74,6 +76,20 @@ test('a wrong folder or name of a migration is refused at once', () => {
   assert.throws(() => drizzleMigrations('/no/such', { through }), /cannot read .*_journal/);
   assert.throws(() => drizzleMigrations(FOLDER, { through: '0000_table' }), /0000_tables/);
   assert.throws(() => drizzleMigrations(FOLDER, { after: through, through }), /not come after/);
+  assert.throws(() => drizzleMigrations(FOLDER), /name the last file .* through/);
+  assert.throws(() => defineSqliteMachine({ driver: 'x', limit: {} }), /did you mean "limits"/);
+});
+
+testDrivers('errors name the file of a migration, and a statement that has not run', (driver) => {
+  const session = shop(driver);
+  const again = drizzleMigrations(FOLDER, { through: '0000_tables' });
+  assert.throws(() => session.change('migrate', [again]), {
+    sqliteCode: 'SQLITE_ERROR',
+    message: /already exists. Correct 0000_tables.sql at: CREATE TABLE/,
+  });
+  const orm = ormOf(session.begin('command').root);
+  for (const builder of [orm.insert(users).values({}), orm.query.users.findMany()])
+    assert.throws(() => jsonCodec.encode(builder), /End Drizzle's with .run/);
 });
 
 testDrivers('Kysely builds what a command runs, and its own execute rejects', async (driver) => {
@@ -87,5 +103,6 @@ testDrivers('Kysely builds what a command runs, and its own execute rejects', as
   ]);
   assert.throws(() => db.get(joined.selectAll()), /rename one with AS/);
   assert.deepEqual(db.get(raw`SELECT ${2} AS a`.compile(kysely)), { a: 2 });
+  assert.throws(() => db.get(raw`SELECT 1`), /\.compile\(kysely\)/);
   await assert.rejects(joined.selectAll().execute(), /kyselyAdapter\(db\)/);
 });

@@ -226,6 +226,7 @@ export class Session {
     try {
       for (const step of steps) requireSynchronous(step(access.root), name);
       const keep = access.prepare();
+      this.must(() => migration.keepSequences());
       if (!skipsCheck) migration.requireForeignKeys();
       if (!isTrial) keep();
       return true;

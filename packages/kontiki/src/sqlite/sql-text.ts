@@ -32,6 +32,7 @@ export interface SqlText {
   readonly isTrigger: boolean;
   /** The table of a `DROP TABLE`. */
   readonly droppedTable: string | undefined;
+  readonly renamesTable: boolean;
   /** Set for a statement that only a migration may have. */
   readonly control: Control | undefined;
 }
@@ -219,6 +220,7 @@ function statementOf(
     droppedTable: words.startsWith(' DROP TABLE ')
       ? unquoted(tokensOf(text).at(-1) ?? '')
       : undefined,
+    renamesTable: /^ ALTER TABLE .* RENAME TO /.test(words),
     control,
     nondeterminism: differing && differsText(...differing),
   };

@@ -7,9 +7,9 @@ import type { Handler, Program } from '../typed/program.js';
 import type { Driver, Statement } from './driver.js';
 import type { Rules } from './entry-rules.js';
 import type { GroupSpace } from './group-space.js';
-import { missingColumnsText } from './missing-columns.js';
 import { openTables, WRITE_HEADER } from './own-tables.js';
 import { Pages } from './pages.js';
+import { schemaGapsOf } from './schema-gaps.js';
 import { initialSession, Session } from './session.js';
 import { StoredReplies } from './stored-replies.js';
 import { Trials } from './trial.js';
@@ -103,7 +103,7 @@ export class SqliteState implements TypedState {
     const { commonRules, driver, group, server } = this.#options;
     const lastStep = (): void => {
       trials.noteSize();
-      const missing = missingColumnsText(session.connection, driver, to);
+      const missing = schemaGapsOf(session.connection, driver, to).columns;
       if (missing !== undefined) throw new InvalidArgumentError(`afterwards ${missing}`);
     };
     this.commit();

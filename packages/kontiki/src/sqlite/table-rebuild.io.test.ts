@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
+import { programOf } from '../typed/program.js';
+import { loadDriver } from './driver.js';
 import { testDrivers } from './drivers.test-support.js';
 import { FIRST_RULES } from './entry-rules.js';
+import { defineSqliteMachine } from './index.js';
+import { schemaGapsOf } from './schema-gaps.js';
 import { sessionWith, UNSUPPORTED } from './session.test-support.js';
 
 const SCHEMA = `
@@ -38,6 +42,48 @@ testDrivers('each usual way to rebuild a table keeps the rows that refer to it',
     db.run(`DELETE FROM ${USERS} WHERE id = 1`);
     assert.deepEqual(rowsOf(session), [1, null], sql);
   }
+});
+
+testDrivers('a rebuilt table does not reuse the ids of deleted rows', (driver) => {
+  const create = (name: string) => `CREATE TABLE ${name} (id INTEGER PRIMARY KEY AUTOINCREMENT);`;
+  const rebuilt = `${create('n')} INSERT INTO n SELECT * FROM t; DROP TABLE t; ALTER TABLE n RENAME TO T;`;
+  for (const [sql, id] of [
+    [rebuilt, 4],
+    [`DELETE FROM t; ${rebuilt}`, 4],
+    [`ALTER TABLE t RENAME TO o; ${create('t')} INSERT INTO t SELECT * FROM o; DROP TABLE o`, 4],
+    [`${rebuilt} UPDATE sqlite_sequence SET seq = 0`, 2],
+    [`DROP TABLE t; ${create('t')}`, 1],
+  ]) {
+    const filled = 'INSERT INTO t VALUES (1), (3); DELETE FROM t WHERE id = 3';
+    const session = sessionWith(driver, create('t') + filled);
+    migrate(session, sql);
+    const added = session.begin('command').root.get('INSERT INTO t DEFAULT VALUES RETURNING id');
+    assert.deepEqual(added, { id }, sql);
+  }
+});
+
+testDrivers('what "initial" has and a database lacks is named', (driver) => {
+  const full = `CREATE TABLE p (id INTEGER PRIMARY KEY); CREATE VIRTUAL TABLE f USING fts5(a);
+    CREATE TABLE t (a NOT NULL DEFAULT 1 REFERENCES p ON DELETE CASCADE, b UNIQUE);
+    CREATE INDEX i ON t (a, b); CREATE VIEW v AS SELECT 1`;
+  const spec = { driver, initial: (db) => db.exec(full), commands: {} };
+  const gapsOf = (schema: string) =>
+    schemaGapsOf(
+      sessionWith(driver, schema).connection,
+      loadDriver(driver),
+      programOf(defineSqliteMachine(spec), ''),
+    );
+  const equal = `${full.replace(' UNIQUE', '')}; CREATE UNIQUE INDEX other ON t (B)`;
+  assert.deepEqual(gapsOf(equal), { columns: undefined, definitions: undefined });
+  const { columns, definitions } = gapsOf(
+    `${full.split('\n')[0]} CREATE TABLE t (a REFERENCES p, b)`,
+  );
+  assert.equal(columns, undefined);
+  assert.equal(
+    definitions,
+    'the database lacks DEFAULT 1 on t.a, NOT NULL on t.a, a foreign key from t.a to p with ON ' +
+      'DELETE CASCADE, a unique index on t(b), an index on t(a,b), the view v, which "initial" creates',
+  );
 });
 
 testDrivers('a migration that catches errors keeps the rows too', (driver) => {

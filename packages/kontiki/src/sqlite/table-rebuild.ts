@@ -4,13 +4,15 @@
  */
 import { InvalidArgumentError } from '../common/errors.js';
 import { printable } from '../common/printable.js';
-import type { Connection } from './driver.js';
+import type { Connection, Row } from './driver.js';
+import { normalized } from './sql-text.js';
 
 const REFERRING = `
   SELECT t.name, k.on_delete FROM sqlite_schema t, pragma_foreign_key_list(t.name) k
   WHERE t.type = 'table' AND k."table" = ? COLLATE NOCASE AND t.name <> ? COLLATE NOCASE
   ORDER BY k.on_delete IN ('NO ACTION', 'RESTRICT'), t.name`;
-const EXISTING = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = ? COLLATE NOCASE";
+const DEFINITION =
+  "SELECT name, sql FROM sqlite_schema WHERE type = 'table' AND name = ? COLLATE NOCASE";
 
 /** Another table that refers to `table`, if any, and whether a deletion would change its rows. */
 export function referrerOf(
@@ -23,10 +25,28 @@ export function referrerOf(
   return { name: String(row['name']), isChanged };
 }
 
+/** The counters of AUTOINCREMENT, which `DROP TABLE` deletes. */
+export function sequencesOf(connection: Connection): Row[] {
+  if (connection.prepare(DEFINITION).get('sqlite_sequence') === undefined) return [];
+  return connection.prepare('SELECT name, seq FROM sqlite_sequence ORDER BY name').all();
+}
+
+/** Raises the counters of the tables that have these names now, and still have AUTOINCREMENT. */
+export function restoreSequences(connection: Connection, before: readonly Row[]): void {
+  for (const { name = null, seq = null } of before) {
+    const table = connection.prepare(DEFINITION).get(name);
+    if (!normalized(String(table?.['sql'])).includes('"autoincrement"')) continue;
+    const values = [seq, table?.['name'] ?? null];
+    const raise = 'UPDATE sqlite_sequence SET seq = max(seq, ?) WHERE name = ?';
+    if (Number(connection.prepare(raise).run(...values).changes) === 0)
+      connection.prepare('INSERT INTO sqlite_sequence (seq, name) VALUES (?, ?)').run(...values);
+  }
+}
+
 /** For the end of a migration without foreign keys. Throws InvalidArgumentError. */
 export function requireForeignKeys(connection: Connection, dropped: Iterable<string> = []): void {
   for (const table of dropped) {
-    const isGone = connection.prepare(EXISTING).get(table) === undefined;
+    const isGone = connection.prepare(DEFINITION).get(table) === undefined;
     const referrer = isGone ? referrerOf(connection, table) : undefined;
     if (referrer === undefined) continue;
     throw new InvalidArgumentError(

@@ -75,14 +75,18 @@ export class CommandRecord {
   }
 
   /** A trial has ended at `nowMs`. */
-  tried(kind: TrialKind, nowMs: number, tookMs: number, wasQuick: boolean): void {
+  tried(nowMs: number, tookMs: number, wasQuick: boolean): void {
     this.#wasQuick = wasQuick;
     this.#triedAtMs = nowMs;
-    if (kind === 'quick' && tookMs > QUICK_MS) this.#aloneUntilMs = nowMs + SLOW_FACTOR * tookMs;
     this.#spentMs = wasQuick ? this.#spentMs + tookMs : 0;
     if (this.#spentMs < SPENT_MS) return;
     this.#spentMs = 0;
     this.#untriedUntilMs = nowMs + UNTRIED_MS;
+  }
+
+  /** A trial that was not announced has taken so long that it may have caused an election. */
+  sawBlocking(nowMs: number, tookMs: number): void {
+    this.#aloneUntilMs = nowMs + SLOW_FACTOR * tookMs;
   }
 
   /** The command has run a statement whose writes cannot be counted before they are on the disk. */

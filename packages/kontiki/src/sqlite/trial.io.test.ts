@@ -86,15 +86,14 @@ test('only a busy command of plain statements goes untried, and only with ample 
     assert.equal(record.kindAt(0, ample), 'alone');
     for (let i = 0; i < 10; i++) {
       assert.notEqual(record.kindAt(0, ample), 'untried');
-      record.tried('quick', 0, 10, true);
+      record.tried(0, 10, true);
     }
     return record;
   };
   const [plain, open, large, slow] = [busy(), busy(), busy(), busy()];
   open.sawOpenEnded();
   large.sawExcess();
-  slow.tried('quick', 0, 1000, false);
-  slow.tried('alone', 0, 1, true);
+  slow.sawBlocking(0, 1000);
   assert.deepEqual(
     [plain, open, large].map((record) => record.kindAt(0, ample)),
     ['untried', 'quick', 'alone'],

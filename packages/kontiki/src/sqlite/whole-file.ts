@@ -1,4 +1,5 @@
 /** Work on a database that no server has open. */
+import { existsSync } from 'node:fs';
 import { InvalidArgumentError, messageOf } from '../common/errors.js';
 import { printable } from '../common/printable.js';
 import type { TermIndex } from '../protocol/term-index.js';
@@ -33,6 +34,9 @@ function writeCompactCopy(driver: Driver, source: Connection, target: string): v
   using(driver.open(target), (copy) => copy.exec('PRAGMA auto_vacuum = INCREMENTAL'));
 }
 
+const inSchema = (name: unknown, problem: string): string =>
+  `in ${name}, ${problem}. Take that out of the schema in a copy of the file, and import the copy`;
+
 /** Why a group cannot have this database, if it cannot. */
 function obstacleIn(connection: Connection): string | undefined {
   const verdict = connection.prepare('PRAGMA integrity_check(1)').get()?.['integrity_check'];
@@ -43,9 +47,9 @@ function obstacleIn(connection: Connection): string | undefined {
   for (const { name, sql } of schema) {
     try {
       const [statement] = parseSql(String(sql));
-      if (statement?.nondeterminism !== undefined) return `in ${name}, ${statement.nondeterminism}`;
+      if (statement?.nondeterminism !== undefined) return inSchema(name, statement.nondeterminism);
     } catch (error) {
-      return `in ${name}, ${messageOf(error)}`;
+      return inSchema(name, messageOf(error));
     }
   }
   const orphan = connection.prepare('SELECT * FROM pragma_foreign_key_check').get();
@@ -68,6 +72,7 @@ export function importDatabase(
   { version, position }: { readonly version: number; readonly position: TermIndex },
 ): string {
   try {
+    if (!existsSync(file)) throw new Error('it does not exist');
     using(driver.open(file, true), (source) => writeCompactCopy(driver, source, target));
     return using(driver.open(target), (copy) => {
       const obstacle = obstacleIn(copy);

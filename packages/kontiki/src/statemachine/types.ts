@@ -327,6 +327,12 @@ export interface StateMachine {
   readonly dataApi?: StateMachineDataApi | undefined;
   /** Present when members shall know what the others can apply. */
   readonly codeInfo?: CodeInfo | undefined;
+  /**
+   * Why the latest trial of a migration has failed, for `doctor`.
+   *
+   * @internal
+   */
+  readonly migrationFailure?: string | undefined;
   /** Present when members shall compare their states. */
   readonly digestApi?: StateMachineDigestApi | undefined;
   /** Present when the state is durable by itself, as in a database. */

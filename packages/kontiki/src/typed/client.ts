@@ -172,9 +172,12 @@ class Caller {
     const tried =
       failures.map(({ message }) => message).join('; ') || `${this.#raft.leaderId} is silent`;
     const effect = isCommand ? ', and may or may not be applied' : '';
+    const blocker = isCommand
+      ? 'long command or migration blocks them'
+      : 'long call blocks them. If this query may be slow, add an index, or use "slowQueries" on SQLite';
     const text =
       `${name} got no reply within ${timeoutMs} ms${effect}: ${tried}. Check that a majority of ` +
-      'the servers is running';
+      `the servers is running, and that no ${blocker}`;
     const cause = failures.at(-1);
     return new CallTimeoutError(printable(text), cause && { cause });
   }

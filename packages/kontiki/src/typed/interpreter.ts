@@ -101,6 +101,10 @@ export class Interpreter {
     this.codeInfo = codeInfoOf(newest);
   }
 
+  get migrationFailure(): string | undefined {
+    return this.#gate.failureAfter(this.#host.state().version)?.message;
+  }
+
   startTransaction(context: TransactionContext): Promise<void> | void {
     try {
       return this.#start(context)?.catch((error: unknown) => {
@@ -288,7 +292,7 @@ export class Interpreter {
       reply = encodeResult(edit.plain(result), codec);
       if (context !== undefined) commit = edit.prepare();
     } catch (error) {
-      this.#logThrown(name, error);
+      this.#logThrown(name, kind, error);
       reply = errorReply(error, errors);
     }
     commit?.();
@@ -297,13 +301,15 @@ export class Interpreter {
   }
 
   /** A replayed command has no caller who would see the error of a changed definition. */
-  #logThrown(name: string, thrown: unknown): void {
+  #logThrown(name: string, kind: Handler['kind'], thrown: unknown): void {
     if (!this.#faulty.has(name) && isLikelyBug(thrown)) {
       this.#faulty.add(name);
       const text =
-        `${name} threw, and had no effect. Look for a bug in it. If it worked before the ` +
-        'definition was changed without a new "version", go back to the old one ' +
-        'before a snapshot makes the loss permanent';
+        kind === 'query'
+          ? `${name} threw. Look for a bug in it`
+          : `${name} threw, and had no effect. Look for a bug in it. If it worked before the ` +
+            'definition was changed without a new "version", go back to the old one ' +
+            'before a snapshot makes the loss permanent';
       this.#host.logger.log('error', text, { error: loggable(thrown) });
     } else if (this.#host.logger.isEnabled('debug')) {
       this.#host.logger.log('debug', `${name} threw`, { error: loggable(thrown) });
@@ -327,7 +333,9 @@ export class Interpreter {
       const error = loggable(thrown);
       const what = `the migration to version ${version} failed`;
       this.#host.logger.log('error', what, { error });
-      const next = 'Correct "migrate", and restart the servers';
+      const next = isTrial
+        ? 'Correct "migrate" and restart all servers, or correct the data, or roll back'
+        : 'Correct "migrate", and restart this server';
       throw new StateVersionError(`${what}: ${error.name}: ${error.message}. ${next}`);
     }
   }

@@ -55,6 +55,11 @@ export class TypedStateMachine extends BaseStateMachine {
     new MemoryState().create(program);
   }
 
+  /** @internal */
+  get migrationFailure(): string | undefined {
+    return this.#interpreter.migrationFailure;
+  }
+
   override startTransaction(context: TransactionContext): Promise<void> | void {
     return this.#interpreter.startTransaction(context);
   }

@@ -12,6 +12,7 @@ export function codeInfoOf(newest: Program): CodeInfo {
   const features = new Set<string>();
   for (let one: Program | undefined = newest; one !== undefined; one = one.previous) {
     features.add(featureOf(one.version, MIGRATE));
+    if (one.migrationHash !== undefined) features.add(`${one.version}=${one.migrationHash}`);
     for (const [name, { kind }] of one.handlers)
       if (kind === 'command') features.add(featureOf(one.version, name));
   }
@@ -47,10 +48,26 @@ export function obstacleOf(
   return features.has(featureOf(version, name)) ? undefined : `runs ${label} without this command`;
 }
 
+/** The leader's trial proves nothing for another `migrate`, such as one before its correction. */
+function otherMigrationOf(
+  code: CodeInfo | undefined,
+  own: CodeInfo,
+  wanted: Wanted,
+): string | undefined {
+  const hashOf = (info: CodeInfo | undefined, version: number): string | undefined =>
+    [...(info?.features ?? [])].find((feature) => feature.startsWith(`${version}=`));
+  for (let one = wanted.version; wanted.stateVersion > 0 && one > wanted.stateVersion; one--) {
+    const [theirs, ours] = [hashOf(code, one), hashOf(own, one)];
+    if (theirs !== undefined && ours !== undefined && theirs !== ours)
+      return `has another "migrate" for version ${one}`;
+  }
+  return undefined;
+}
+
 function membersBehind(server: StateMachineServer, own: CodeInfo, wanted: Wanted): string[] {
   const members = [[server.id, own] as const, ...(server.codeOfPeers?.() ?? [])];
   return members.flatMap(([id, code]) => {
-    const obstacle = obstacleOf(code, wanted);
+    const obstacle = obstacleOf(code, wanted) ?? otherMigrationOf(code, own, wanted);
     return obstacle === undefined ? [] : `${id} ${obstacle}`;
   });
 }

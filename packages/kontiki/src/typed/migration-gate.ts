@@ -63,6 +63,11 @@ export class MigrationGate {
     return (this.#trial?.failureCount ?? 0) > REPORTED_FAILURES;
   }
 
+  /** The error of the latest trial, unless the state has that version by now. */
+  failureAfter(stateVersion: number): Error | undefined {
+    return (this.#trial?.version ?? 0) > stateVersion ? this.#trial?.failure : undefined;
+  }
+
   /** Whether the migration to `version` has failed, and is not tried again yet. */
   isPostponed(version: number, clock: Clock): boolean {
     return this.#recentTrial(version, clock)?.failure !== undefined;

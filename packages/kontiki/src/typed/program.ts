@@ -32,6 +32,8 @@ export interface Program {
   readonly codec: Codec;
   readonly previous: Program | undefined;
   readonly migrate: ((state: unknown) => unknown) | undefined;
+  /** If set, the migration waits until all members have the same. */
+  readonly migrationHash?: string;
 }
 
 type Members = Readonly<Record<string, unknown>>;
@@ -40,7 +42,7 @@ export type AnySpec = StateMachineSpec<unknown, Members, Members, Members, unkno
 /** Where a definition keeps its program. The symbol is shared with other copies of the package. */
 export const PROGRAM = Symbol.for('kontiki.program');
 
-const SPEC: OptionTypesOf<AnySpec> = {
+export const SPEC: OptionTypesOf<AnySpec> = {
   initial: 'function',
   commands: 'object',
   queries: 'object',

@@ -384,4 +384,12 @@ export const STORY_MUTANTS: readonly Mutant[] = [
     from: 'engine.expectSilence(this.#untilMs);',
     to: '',
   },
+  {
+    title: 'serve a disputed state after a restart',
+    consequence: 'linearizable reads differ between members',
+    story: 'ignoredOutcomes',
+    source: 'server/reports/known-members.ts',
+    from: '[this.servingId, this.#deps.selfId].find(isDisputed)',
+    to: '[].find(isDisputed)',
+  },
 ];

@@ -26,7 +26,7 @@ import { loadDriver } from '#src/sqlite/driver.js';
 import { testDrivers } from '#src/sqlite/drivers.test-support.js';
 import { defineSqliteMachine } from '#src/sqlite/index.js';
 import { eventually } from '#src/testing/index.js';
-import { oneNode, SERIES, SETTINGS } from './one-node.test-support.js';
+import { GROUP, oneNode, SERIES, SETTINGS } from './one-node.test-support.js';
 
 const pathOf = (name: string) => JSON.stringify(fileURLToPath(import.meta.resolve(name)));
 const FLAGS = Object.entries(SETTINGS).flatMap(([key, value]) => ['-D', `${key}=${value}`]);
@@ -130,6 +130,12 @@ testDrivers(
     const kept = readFileSync(own.file);
     copyFileSync(other.file, own.file);
     await assert.rejects(own.start(machine), /belongs to another group/);
+    const id = join(dirname(own.file), 'state.id');
+    const keptId = readFileSync(id);
+    copyFileSync(join(dirname(other.file), 'state.id'), id);
+    await assert.rejects(own.start(machine), /belongs to another group .*database-ids/);
+    await assert.rejects(own.start(machine, { dir: join(own.dir, GROUP) }), /give its parent/);
+    writeFileSync(id, keptId);
     writeFileSync(own.file, kept);
     assert.deepEqual(await (await own.start(machine)).rows('SELECT id FROM users'), [[0]]);
   },
@@ -157,11 +163,14 @@ testDrivers(
     writeFileSync(join(folder, 'text'), 'no database, but a text that is long enough');
     for (const [file, reason] of [
       [fileWith('a', 'INSERT INTO orders VALUES (9)'), /a row of orders refers/],
-      [fileWith('b', 'CREATE TABLE x (a DEFAULT (random()))'), /in x, RANDOM differs/],
+      [
+        fileWith('b', 'CREATE TABLE x (a DEFAULT (random()))'),
+        /in x, RANDOM differs.* out of the schema/,
+      ],
       [fileWith('c', 'CREATE TABLE x (a UNIQUE ON CONFLICT ROLLBACK)'), /in x, ROLLBACK/],
       [fileWith('d', 'INSERT INTO users VALUES (9223372036854775807, 1)'), /must be below/],
       [join(folder, 'text'), /not a database/],
-      [join(folder, 'missing'), /cannot be imported/],
+      [join(folder, 'missing'), /cannot be imported: it does not exist/],
     ]) {
       assert.match((await importTo('n0', file)).err, reason);
       assert.deepEqual(readdirSync(join(folder, 'n0')), []);

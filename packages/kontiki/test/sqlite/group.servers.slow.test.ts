@@ -39,13 +39,15 @@ const sourceOf = (driver: string, exported: string) => `
   const two = defineSqliteMachine({ ...spec, version: 2, previous: one, migrate, queries });
   const initial = (db) => [spec.initial(db), migrate(db)];
   const forgetful = defineSqliteMachine({ ...spec, version: 2, previous: one, initial, queries });
+  const broken = defineSqliteMachine({
+    ...spec, version: 2, previous: one, queries, migrate: (db) => db.exec('DROP TABLE none') });
   export default ${exported};`;
 
 async function groupOf(t: TestContext, driver: string, size: number) {
   const folder = await temporaryFolder(t);
   const peers = (await freePorts(size)).map((port, i) => `n${i}:127.0.0.1:${port}`).join();
   const moduleOf = (version: string) => join(folder, `${version}.mjs`);
-  for (const version of ['one', 'two', 'forgetful'])
+  for (const version of ['one', 'two', 'forgetful', 'broken'])
     writeFileSync(moduleOf(version), sourceOf(driver, version));
   const servers = {};
   const rootOf = (id: string) => join(folder, id, GROUP);
@@ -275,6 +277,26 @@ testDrivers('the database of another group is refused, and the log is kept', asy
   rmSync(state, { recursive: true });
   await own.start('n0');
   assert.equal(await (await own.connect()).count(), 1);
+});
+
+testDrivers('a corrected migration waits until all members have it', async (driver, t) => {
+  const group = await groupOf(t, driver, 2);
+  await (await group.connect()).add(['first']);
+  for (const id of ['n0', 'n1']) await group.kill(id).then(() => group.start(id, 'broken'));
+  const client = await group.connect('two');
+  const tag = () => client.tag().catch(String);
+  await eventually('the trial', async () => /no such table: none/.test(await tag()), 60_000);
+  assert.match((await group.command('doctor')).out, /still runs its old version: .*none/);
+  await group.kill('n0');
+  await group.start('n0', 'two');
+  const leads = async () => (await group.command('leader', 'transfer', 'n0')).code === 0;
+  await eventually('n0 leads', leads, 60_000);
+  assert.match(await tag(), /has another "migrate"/);
+  assert.deepEqual([await client.add(['second']), await client.count()], [[1], 2]);
+  await group.kill('n1');
+  await group.start('n1', 'two');
+  await eventually('the migration', async () => (await tag()) === 'old', 60_000);
+  assert.doesNotMatch((await group.command('doctor')).out, /old version/);
 });
 
 testDrivers('a migration that leaves out a new column is not logged', async (driver, t) => {

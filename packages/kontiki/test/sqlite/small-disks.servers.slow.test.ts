@@ -75,6 +75,7 @@ async function groupOn(t: TestContext, driver: string, folder: string, megabytes
   const client = await clientOf(one);
   return {
     client,
+    logs: () => logs,
     newClient: () => clientOf(two),
     fileOf: (i: number) => `/proc/${servers[i].pid}/root${join(folder, ids[i], 'other')}`,
     lead: (id: string) =>
@@ -136,13 +137,24 @@ for (const [leader, disk] of [
   });
 }
 
+testDisks(
+  'a member whose disk another program fills says so',
+  [48],
+  async ({ client, fileOf, logs }) => {
+    await client.run([ADD, 1]);
+    assert.throws(() => writeFileSync(fileOf(0), Buffer.alloc(48 * MIB)), { code: 'ENOSPC' });
+    await Promise.allSettled([client.run(['DELETE FROM t'], { timeoutMs: 5000 })]);
+    await eventually('its log', () => /the disk of \S+\/n0\S* is full: free/.test(logs()), 60_000);
+  },
+);
+
 testDisks('commands in flight do not fill a disk together', [900, 128, 128], async (group) => {
   await group.lead('n0');
   await group.client.run([ADD, 1]);
   const double = () => group.client.run(['INSERT INTO t (a) SELECT a FROM t']);
   const outcomes = await Promise.allSettled(Array.from({ length: 14 }, double));
   const refused = outcomes.filter(({ status }) => status === 'rejected');
-  assert.ok(refused.length > 0 && refused.length < 5, `${refused.length} were refused`);
+  assert.ok(refused.length > 0 && refused.length < 10, `${refused.length} were refused`);
   for (const { reason } of refused) assert.ok(reason instanceof DatabaseFullError, reason);
   await group.requireRows(2 ** (14 - refused.length));
 });

@@ -71,12 +71,12 @@ function requireReports(id: RaftPeerId, { running, survey }: GroupView): void {
   );
 }
 
-/** An outvoted member refuses the leadership until it is named as its own source. */
+/** A member that differs refuses the leadership until it is named as its own source. */
 async function allowToLead(id: RaftPeerId, client: RaftClient, session: GroupSession) {
   try {
     await client.snapshotManagement(id).replaceState(id, 0, session.signal);
   } catch (error) {
-    // A raw state machine, or a release up to 0.4.0, refuses this and leads without it.
+    // A member that may lead anyway refuses this, as does a raw state machine or release 0.4.0.
     if (!(error instanceof IllegalArgumentException)) throw error;
   }
 }
@@ -89,7 +89,7 @@ async function resync(name: string, options: ResyncOptions, io: ConsoleIo): Prom
   const source = sourceFor(id, view, options.from);
   requireReports(source, view);
   await using client = session.client(view);
-  if (differenceOf(view.survey, source) === 'outvoted') await allowToLead(source, client, session);
+  if (differenceOf(view.survey, source) !== undefined) await allowToLead(source, client, session);
   // Only a leader sends snapshots.
   await transferTo(source, view, session);
   try {

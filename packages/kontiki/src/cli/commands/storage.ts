@@ -7,6 +7,7 @@ import { RaftGroupId } from '../../protocol/ids.js';
 import type { RaftPeer } from '../../protocol/peer.js';
 import { parsePeers } from '../../protocol/peer-syntax.js';
 import { compareTermIndex, formatTermIndex } from '../../protocol/term-index.js';
+import { DEFAULT_GROUP_NAME } from '../../runtime/group-name.js';
 import { nodeFileSystem } from '../../runtime/index.js';
 import {
   copyStorage,
@@ -310,6 +311,11 @@ function groupIdOf(path: string): RaftGroupId {
   try {
     return RaftGroupId.parse(name);
   } catch (cause) {
-    throw new CliError(`${name} is not a group id: pass --raftGroup`, undefined, { cause });
+    throw new CliError(
+      `${name} is not a group id: pass --raftGroup with the "group" or --raftGroup of the ` +
+        `servers, which is ${DEFAULT_GROUP_NAME} if they name none`,
+      undefined,
+      { cause },
+    );
   }
 }

@@ -2,6 +2,8 @@ import { messageOf } from '../../common/errors.js';
 import type { Runtime } from '../../common/runtime.js';
 import type { RaftEngine } from '../../core/types.js';
 import type { HistogramSnapshot } from '../../metrics/histogram.js';
+import { stateMachineBodyOf } from '../../proto/wire/index.js';
+import { EntryKind, type LogEntry } from '../../proto/wire/types.js';
 import type { MemberDiagnostics } from '../../protocol/requests.js';
 import type { VirtualFileSystem } from '../../runtime/index.js';
 import type { StateMachine } from '../../statemachine/types.js';
@@ -20,7 +22,10 @@ export interface DiagnosticsDependencies {
   readonly storage: Pick<RaftStorage, 'isHealthy' | 'rootDirectory'>;
   readonly engine: Pick<RaftEngine, 'currentTerm'>;
   readonly identity: Pick<IdentityGuard, 'notes'>;
-  readonly stateMachine: Pick<StateMachine, 'durableApi'>;
+  readonly stateMachine: Pick<
+    StateMachine,
+    'durableApi' | 'migrationFailure' | 'toStateMachineLogEntryString'
+  >;
   nowMs(): number;
 }
 
@@ -30,9 +35,12 @@ export async function diagnosticsOf(
   failure: Error | undefined,
   stall: string | undefined,
   members: Pick<KnownMembers, 'notes' | 'verdict'> | undefined,
+  readEntry: (index: number) => Promise<LogEntry | undefined>,
 ): Promise<MemberDiagnostics> {
   const { meter, runtime, storage, operatorLog, fileSystem } = deps;
   const notes: Record<string, string> = { ...deps.identity.notes, ...members?.notes };
+  const { migrationFailure } = deps.stateMachine;
+  if (migrationFailure !== undefined) notes['migration'] = migrationFailure;
   if (stall !== undefined) notes['stall'] = stall;
   if (failure !== undefined) notes['failure'] = messageOf(failure);
   for (const [peerId, reason] of operatorLog.failures) notes[`peer.${peerId}`] = reason;
@@ -56,6 +64,12 @@ export async function diagnosticsOf(
     // Make no more calls to a hung disk: each one blocks a thread.
     if (await storage.isHealthy()) {
       values['freeBytes'] = await fileSystem.freeBytes(storage.rootDirectory);
+      for (const { memberId, index } of members?.verdict?.outcomes ?? []) {
+        const entry = await readEntry(index);
+        if (entry?.kind !== EntryKind.STATE_MACHINE) continue;
+        const body = stateMachineBodyOf(entry);
+        notes[`command.${memberId}`] = deps.stateMachine.toStateMachineLogEntryString(body);
+      }
     } else notes['disk'] = 'it does not answer, or has no raft-meta';
   } catch (error) {
     notes['disk'] = messageOf(error);

@@ -243,7 +243,14 @@ export class Division {
    */
   async diagnostics(): Promise<MemberDiagnostics> {
     const { parts, components } = this.#running();
-    return diagnosticsOf(parts, this.#life.failure, this.stall, components.reports?.known);
+    const readEntry = async (index: number) => (await this.readLog(index, index))[0];
+    return diagnosticsOf(
+      parts,
+      this.#life.failure,
+      this.stall,
+      components.reports?.known,
+      readEntry,
+    );
   }
 
   /**

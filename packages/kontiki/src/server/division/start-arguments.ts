@@ -100,7 +100,8 @@ function addressWarning(start: StartArguments, members: readonly RaftPeer[]): st
   if (differences.length === 0) return undefined;
   return (
     `${GIVEN} differ from the addresses stored on disk, which the group goes on using: ` +
-    `${differences.join('; ')}. If the list is out of date, correct it. ${HOW_TO_MOVE}`
+    `${differences.join('; ')}. Check that this is the right storage directory. ` +
+    `If the list is out of date, correct it. ${HOW_TO_MOVE}`
   );
 }
 

@@ -60,6 +60,15 @@ export class KnownMembers {
     return { outvoted: among(this.verdict?.outvoted), disputed: among(this.verdict?.disputed) };
   }
 
+  /**
+   * While no state has a majority: the member that led when that was found. Clients have seen its
+   * state, so the other members of the dispute serve none.
+   */
+  get servingId(): RaftPeerId | undefined {
+    const id = this.verdict?.servingId ?? '';
+    return id !== '' && this.differences.disputed.includes(id) ? id : undefined;
+  }
+
   /** Set if it was the outcome of a command that has shown this member to differ. */
   outcomeOf(id: RaftPeerId): OutcomeDifference | undefined {
     return this.verdict?.outcomes.find(({ memberId }) => memberId === id);
@@ -73,6 +82,7 @@ export class KnownMembers {
       ...reported.map(({ memberId, label }) => [`runs.${memberId}`, label]),
       ...outvoted.map((id) => [`state.${id}`, 'outvoted']),
       ...disputed.map((id) => [`state.${id}`, 'disputed']),
+      ...(this.servingId === undefined ? [] : [['serving', this.servingId]]),
       ...this.#findings.outcomes.map(({ memberId, index }) => [`outcome.${memberId}`, `${index}`]),
     ]);
   }
@@ -138,14 +148,18 @@ export class KnownMembers {
 
   #decide(index: number, findings: Omit<DigestVerdict, 'index' | 'serial'>): void {
     const serial = nextSerial(this.verdict?.serial ?? 0);
+    const isDisputed = (id: RaftPeerId | undefined) => findings.disputed.includes(id ?? '');
+    const servingId = [this.servingId, this.#deps.selfId].find(isDisputed) ?? '';
     // After a recovery from an older log, the last verdict may have a higher index.
-    this.#setVerdict({ index: Math.max(index, this.verdict?.index ?? index), serial, ...findings });
+    const latest = Math.max(index, this.verdict?.index ?? index);
+    this.#setVerdict({ index: latest, serial, ...findings, servingId });
   }
 
   #setVerdict(verdict: DigestVerdict): void {
-    const before = JSON.stringify(this.#findings);
+    const summary = (): string => JSON.stringify([this.#findings, this.servingId]);
+    const before = summary();
     this.verdict = verdict;
-    if (JSON.stringify(this.#findings) === before) return;
+    if (summary() === before) return;
     this.#save();
     if (!this.#logDifferences())
       this.#deps.logger.log('info', 'the states of the members agree again');

@@ -59,6 +59,8 @@ export class OwnStanding {
   /** Why this member serves no client; undefined if it does. */
   get refusal(): string | undefined {
     if (this.#isOutvoted && !this.isChosen) return 'its state differs from that of the majority';
+    if (this.#yieldsTo !== undefined && !this.isChosen)
+      return `no state has a majority, and clients have seen that of ${this.#yieldsTo}`;
     const { differingIndex } = this.#parts.outcomes;
     if (differingIndex === undefined) return undefined;
     return `entry ${differingIndex} had another outcome than at the leader`;
@@ -75,10 +77,10 @@ export class OwnStanding {
 
   /**
    * An operator wants the others to copy this member's state, so it may lead for a while. Returns
-   * false if the member is not outvoted.
+   * false if the member may lead anyway.
    */
   choose(): boolean {
-    if (!this.#isOutvoted) return false;
+    if (!this.#mustNotLead) return false;
     const { outcomes } = this.#parts;
     this.#chosenUntilMs = this.#deps.nowMs() + CHOICE_MS;
     outcomes.settleBefore(outcomes.log.nextIndex);
@@ -98,7 +100,7 @@ export class OwnStanding {
     const isOutvoted = this.#isOutvoted;
     if (!isOutvoted) this.#isInherited = false;
     let trust: StateTrust = refusal === undefined ? 'trusted' : 'doubted';
-    if (isOutvoted && !this.isChosen) trust = 'outvoted';
+    if (this.#mustNotLead && !this.isChosen) trust = 'outvoted';
     if (trust !== this.#trust) {
       if (refusal === undefined) logger.log('info', 'serves clients again');
       else if (this.#trust === 'trusted') logger.log('error', `stops serving: ${refusal}`);
@@ -107,11 +109,24 @@ export class OwnStanding {
       engine.setStateTrust(trust);
     }
     if (trust !== 'outvoted') return;
-    if (engine.role !== RaftPeerRole.LEADER) this.#replace(nowMs);
-    else if (nowMs >= this.#handOverAtMs) {
+    if (engine.role !== RaftPeerRole.LEADER) {
+      if (isOutvoted) this.#replace(nowMs);
+    } else if (nowMs >= this.#handOverAtMs) {
       this.#handOverAtMs = nowMs + HAND_OVER_PAUSE_MS;
       submit(() => engine.handOver(NO_REQUEST, this.#deps.nowMs()));
     }
+  }
+
+  get #mustNotLead(): boolean {
+    return this.#isOutvoted || this.#yieldsTo !== undefined;
+  }
+
+  /** The member that serves in place of this one while their states are disputed. */
+  get #yieldsTo(): RaftPeerId | undefined {
+    const { known } = this.#parts;
+    const { selfId } = this.#deps;
+    if (known.verdict?.disputed.includes(selfId) !== true) return undefined;
+    return known.servingId === selfId ? undefined : known.servingId;
   }
 
   get #isOutvoted(): boolean {

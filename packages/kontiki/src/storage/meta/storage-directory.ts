@@ -8,7 +8,7 @@ import {
   StorageVolumeError,
 } from '../errors.js';
 import { toUnavailableError } from '../name-error.js';
-import { join } from '../paths.js';
+import { basename, join } from '../paths.js';
 import type { OpenStorageOptions, RaftStorage } from '../types.js';
 import { removeHalfMadeGroup } from './group-removal.js';
 import { META_FILE } from './raft-meta.js';
@@ -165,7 +165,7 @@ function canonicalUuid(name: string): string | undefined {
 /**
  * Lists the groups that have a directory on any volume, without duplicates (spec: storage 1.4).
  * Rejects with StorageUnavailableError when a volume cannot be read, since its groups would appear
- * to be missing.
+ * to be missing, and when the directory of a group was given in place of its volume.
  */
 export async function discoverGroups(
   volumes: readonly string[],
@@ -177,6 +177,14 @@ export async function discoverGroups(
       const uuid = isDirectory ? canonicalUuid(name) : undefined;
       if (uuid !== undefined) found.add(uuid);
     }
+  }
+  for (const volume of found.size === 0 ? volumes : []) {
+    if (canonicalUuid(basename(volume)) === undefined) continue;
+    if (!(await fs.exists(join(volume, 'current', META_FILE)))) continue;
+    throw new StorageUnavailableError(
+      `${volume} is the directory of one group, and a new, empty one would be created inside it: ` +
+        'give its parent as the storage directory',
+    );
   }
   return [...found];
 }

@@ -120,6 +120,7 @@ test('an operator can still choose the state of an outvoted member', async (t) =
     async () => /n0 differs/.test((await command('doctor')).out),
     60_000,
   );
+  assert.match((await command('doctor')).out, /entry \d+ \(add, \d+ bytes\) had another outcome/);
   rmSync(join(folder, 'fee-n0'));
   assert.equal(await old.n(undefined, { member: 'n0' }), 2);
   for (const id of ['n1', 'n2']) {

@@ -160,4 +160,19 @@ export async function ignoredOutcomes(stage: Stage): Promise<void> {
   await stop();
   const { count } = stateOf(leader);
   check(count === written.count, 'safe replacement', () => `${written.count} writes left ${count}`);
+  // No restart lets one of the others serve its own state, although no state has a majority.
+  stage.invariants.clear();
+  stage.invariants.add(() => {
+    const ready = stage
+      .othersThan(leader)
+      .filter(isReady)
+      .map(({ id }) => id);
+    check(ready.length === 0, 'a differing member withdraws', () => `[${ready}] are ready`);
+  });
+  for (const member of stage.random.shuffle([second!, leader])) {
+    await restart(stage, member);
+    await stage.sleep(15_000);
+  }
+  const isServed = () => stage.leader === leader && isReady(leader);
+  await stage.until('progress', 'the state that clients have seen is served', 60_000, isServed);
 }

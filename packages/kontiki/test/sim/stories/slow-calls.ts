@@ -1,11 +1,13 @@
+import { OUTCOMES } from '#src/statemachine/outcomes.js';
 import { check } from '#src/testing/sim/invariants/violation.js';
 import { QuerySender } from '#src/typed/query-sender.js';
 import { MemoryLedger } from './ledgers.js';
 import type { Stage } from './stage.js';
 
-/** Its query calls `onQuery` first. Its `codeInfo` makes the members exchange reports. */
+/** Its query calls `onQuery` first. To the server, it looks like a typed state machine. */
 class SlowLedger extends MemoryLedger {
   readonly codeInfo = { label: 'slow', features: new Set<string>() };
+  readonly [OUTCOMES] = { lastHash: 1, coversChanges: false };
   onQuery = async (): Promise<void> => undefined;
 
   override async query() {
