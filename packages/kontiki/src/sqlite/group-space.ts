@@ -1,6 +1,8 @@
-import type { MemberSpace, StateMachineServer } from '../statemachine/types.js';
+import type { StateMachineServer } from '../statemachine/types.js';
 import { DatabaseFullError } from '../typed/errors.js';
 import { mibText } from './disk-space.js';
+
+type MemberSpace = ReturnType<NonNullable<StateMachineServer['spaceOfPeers']>>[number];
 
 /** Each command asks, and the members report only once a second. */
 const REFRESH_MS = 20;

@@ -45,18 +45,6 @@ export interface StateMachineDigestApi {
   ): Promise<string | undefined> | string | undefined;
 }
 
-/**
- * What a member has reported of its `durableApi`.
- *
- * @internal
- */
-export interface MemberSpace {
-  readonly id: RaftPeerId;
-  readonly isShort: boolean;
-  readonly roomBytes: number;
-  readonly roomIndex: number;
-}
-
 /** The server, as its state machine sees it. */
 export interface StateMachineServer {
   readonly id: RaftPeerId;
@@ -86,11 +74,11 @@ export interface StateMachineServer {
    */
   codeOfPeers?(): ReadonlyMap<RaftPeerId, CodeInfo | undefined>;
   /**
-   * On the leader: the followers that have reported their disks.
+   * On the leader: what the followers have reported of their `durableApi`.
    *
    * @internal
    */
-  spaceOfPeers?(): MemberSpace[];
+  spaceOfPeers?(): { id: RaftPeerId; isShort: boolean; roomBytes: number; roomIndex: number }[];
   /**
    * On the leader: announces with its next request that the event loops of the members may be
    * blocked for long, so that no election follows. The result ends that: at once, or when a

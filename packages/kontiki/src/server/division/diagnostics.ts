@@ -67,8 +67,8 @@ export async function diagnosticsOf(
       for (const { memberId, index } of members?.verdict?.outcomes ?? []) {
         const entry = await readEntry(index);
         if (entry?.kind !== EntryKind.STATE_MACHINE) continue;
-        const body = stateMachineBodyOf(entry);
-        notes[`command.${memberId}`] = deps.stateMachine.toStateMachineLogEntryString(body);
+        const name = deps.stateMachine.toStateMachineLogEntryString?.(stateMachineBodyOf(entry));
+        if (name !== undefined) notes[`command.${memberId}`] = name;
       }
     } else notes['disk'] = 'it does not answer, or has no raft-meta';
   } catch (error) {

@@ -8,7 +8,7 @@ import type { RaftPeerId } from '../../protocol/ids.js';
 import type { LeaderOutcomes, MemberReport } from '../../protocol/member-report.js';
 import { RaftPeerRole } from '../../protocol/peer.js';
 import { type Outcomes, outcomesOf } from '../../statemachine/outcomes.js';
-import type { MemberSpace, StateMachine } from '../../statemachine/types.js';
+import type { StateMachine, StateMachineServer } from '../../statemachine/types.js';
 import type { StateReplacement } from '../snapshot/receive/state-replacement.js';
 import {
   AnnouncedSilence,
@@ -123,7 +123,7 @@ export class MemberReports {
   }
 
   /** On the leader: what the followers have lately reported of their disks. */
-  spaceOfPeers(): MemberSpace[] {
+  spaceOfPeers(): ReturnType<NonNullable<StateMachineServer['spaceOfPeers']>> {
     return allPeers(this.#deps.engine.configuration).flatMap(({ id }) => {
       const { report, atMs = 0 } = this.#leading?.heard.get(id) ?? {};
       const { isShortOfSpace: isShort = false, room } = report ?? {};
