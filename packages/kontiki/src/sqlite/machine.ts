@@ -42,7 +42,7 @@ const copyPermits = new Semaphore(READS_MAX);
 let digestCount = 0;
 /** A checkpoint runs as soon as it would make the file this much smaller. */
 const SURPLUS_BYTES = 1024 * 1024;
-/** A command that blocks for this long is logged: as a warning, and at ten times that as an error. */
+/** A command that blocks for this long gets a warning, and at ten times that an error. */
 const BLOCKING_MS = 1000;
 
 interface Opened {
@@ -211,8 +211,9 @@ export class SqliteStateMachine extends DurableStateMachine {
       });
       const files = { fs: this.fs, logger: this.logger, currentDirectory: this.#currentDirectory };
       await requireOwnDatabase(files, state.session.connection, path, () => this.#sync(path));
-      const next = `If you have changed version ${state.version}, undo that, and add one with "migrate"`;
-      if (state.version > 0) this.#checkDefinition(state, 'warn', next);
+      const { version } = state;
+      const next = `If you have changed version ${version}, undo that, and add one with "migrate"`;
+      if (version > 0) this.#checkDefinition(state, 'warn', next);
       this.durableApi.sizeBytes = (await this.fs.stat(path)).sizeBytes;
     } catch (error) {
       withdrawDirectory();

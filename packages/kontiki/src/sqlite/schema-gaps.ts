@@ -9,7 +9,7 @@ const OWN = "t.schema = 'main' AND t.type IN ('table', 'virtual') AND t.name NOT
 const COLUMNS = `
   SELECT lower(t.name || '.' || c.name) AS name
   FROM pragma_table_list t, pragma_table_xinfo(t.name) c WHERE ${OWN}`;
-/** An index is described by its columns, since a constraint and CREATE INDEX name it differently. */
+/** An index is described by its columns, since a constraint gives it a name of its own. */
 const DEFINITIONS = `
   WITH columns AS (
     SELECT lower(t.name || '.' || c.name) AS name, c."notnull" AS required, c.dflt_value AS value

@@ -46,7 +46,8 @@ testDrivers('each usual way to rebuild a table keeps the rows that refer to it',
 
 testDrivers('a rebuilt table does not reuse the ids of deleted rows', (driver) => {
   const create = (name: string) => `CREATE TABLE ${name} (id INTEGER PRIMARY KEY AUTOINCREMENT);`;
-  const rebuilt = `${create('n')} INSERT INTO n SELECT * FROM t; DROP TABLE t; ALTER TABLE n RENAME TO T;`;
+  const rebuilt = `${create('n')} INSERT INTO n SELECT * FROM t; DROP TABLE t;
+    ALTER TABLE n RENAME TO T;`;
   for (const [sql, id] of [
     [rebuilt, 4],
     [`DELETE FROM t; ${rebuilt}`, 4],
@@ -82,7 +83,8 @@ testDrivers('what "initial" has and a database lacks is named', (driver) => {
   assert.equal(
     definitions,
     'the database lacks DEFAULT 1 on t.a, NOT NULL on t.a, a foreign key from t.a to p with ON ' +
-      'DELETE CASCADE, a unique index on t(b), an index on t(a,b), the view v, which "initial" creates',
+      'DELETE CASCADE, a unique index on t(b), an index on t(a,b), the view v, ' +
+      'which "initial" creates',
   );
 });
 

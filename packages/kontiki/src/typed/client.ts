@@ -174,7 +174,8 @@ class Caller {
     const effect = isCommand ? ', and may or may not be applied' : '';
     const blocker = isCommand
       ? 'long command or migration blocks them'
-      : 'long call blocks them. If this query may be slow, add an index, or use "slowQueries" on SQLite';
+      : 'long call blocks them. If this query may be slow, add an index, or use ' +
+        '"slowQueries" on SQLite';
     const text =
       `${name} got no reply within ${timeoutMs} ms${effect}: ${tried}. Check that a majority of ` +
       `the servers is running, and that no ${blocker}`;

@@ -18,8 +18,8 @@ export interface Content {
 export function unsupported(value: unknown): UnsupportedValueError {
   const advice =
     isObject(value) && 'execute' in value
-      ? "it looks like a statement that has not run. End Drizzle's with .run(), .get(), .all() or " +
-        ".sync(), and pass Kysely's to kyselyAdapter"
+      ? "it looks like a statement that has not run. End Drizzle's with .run(), .get(), " +
+        ".all() or .sync(), and pass Kysely's to kyselyAdapter"
       : 'use plain objects, arrays, Map, Set, Date, Uint8Array and primitives';
   return new UnsupportedValueError(`${typeText(value)} cannot be stored or sent: ${advice}`);
 }
