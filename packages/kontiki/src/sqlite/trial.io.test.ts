@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { statSync } from 'node:fs';
+import { mkdtempSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { temporaryFolder } from '../cli/cli.test-support.js';
 import { encodeEntry, parseEntry, requestHead } from '../typed/messages.js';
 import { loadDriver } from './driver.js';
 import { testDrivers } from './drivers.test-support.js';
@@ -108,8 +108,10 @@ test('the last space is kept for deletions', () => {
   assert.equal(isGrowth({ ...update, hasDeleted: true }, 0), false);
 });
 
-async function trialsOf(driver: string, t: TestContext) {
-  const path = join(await temporaryFolder(t), 'state.sqlite');
+function trialsOf(driver: string, t: TestContext) {
+  const folder = mkdtempSync(join(tmpdir(), 'kontiki-trial-'));
+  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const path = join(folder, 'state.sqlite');
   const session = new Session(loadDriver(driver), path);
   openTables(session.connection, path);
   session.change('initial', [(db) => db.exec('CREATE TABLE t (a); INSERT INTO t VALUES (1)')]);
@@ -131,7 +133,7 @@ async function trialsOf(driver: string, t: TestContext) {
 testDrivers(
   'a trial gives its space back, and takes no committed page with it',
   async (driver, t) => {
-    const { path, session, tryOut, other } = await trialsOf(driver, t);
+    const { path, session, tryOut, other } = trialsOf(driver, t);
     const logBytes = statSync(`${path}-wal`).size;
     assert.equal(Math.floor(tryOut(210, GIB).neededBytes / MIB), 40);
     assert.equal(tryOut(210, 19 * MIB).neededBytes, Number.POSITIVE_INFINITY);
