@@ -1,4 +1,4 @@
-/** Pieces of up to 512 KiB, and those of blocks of up to 1 MiB, share packs (O-52f). */
+/** The pieces of blocks of up to 1 MiB, and small pieces of wide codes, share packs (O-52f). */
 import { deepEqual } from 'node:assert/strict';
 import { existsSync, readdirSync } from 'node:fs';
 import { test } from 'node:test';
@@ -18,6 +18,7 @@ for (const [title, options, length, files, k = 2] of [
   ['of a larger block get files', { settings }, MIB + 64 * KIB, ['1.block']],
   ['of 512 KiB of a wide code go into a pack', { settings }, 3 * MIB, ['1.pack'], 6],
   ['above 512 KiB of a wide code get files', { settings }, 3 * MIB + 1, ['1.block'], 6],
+  ['of 512 KiB of a narrow code get files', { settings }, 1536 * KIB, ['1.block'], 3],
   ['of 1 MiB get files before level 5', { settings, level: 4 }, MIB, ['1.block']],
   ['of 1 MiB get files if packs are small', { settings: { packBytes: MIB } }, MIB, ['1.block']],
 ] as const) {

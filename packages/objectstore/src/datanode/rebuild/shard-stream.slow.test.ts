@@ -83,7 +83,7 @@ test('the batches write the same files as the rebuild of single blocks', async (
 
 test('a batch puts pieces into a pack as an upload does, and they are durable', async () => {
   await using cluster = await Datanodes.start(1, { settings: { packBytes: 16 * MIB } });
-  const { node, layout, blocks, build } = await allButFirst(cluster, { k: 3, m: 1 }, [1536 * KIB]);
+  const { node, layout, blocks, build } = await allButFirst(cluster, { k: 6, m: 1 }, [1920 * KIB]);
   await build();
   deepEqual(readdirSync(node.containerDirectory(layout.idOf(0))).sort(), ['1.pack', 'manifest']);
   await node.cutPower()();

@@ -11,7 +11,9 @@ const MAX_BLOCK_OF_PACKED_PIECE = storedSizeOf(1024 * 1024);
  * A rebuild pays a seek on `k` drives for each file. With smaller files, the hard drives of a wide
  * code would spend most of their time on those seeks.
  */
-const MAX_PACKED_PIECE_OF_ANY_BLOCK = 512 * 1024;
+const MAX_PACKED_PIECE_OF_WIDE_CODE = 512 * 1024;
+/** A code counts as wide if a block is at least this many times as long as its piece. */
+const WIDE_RATIO = 5;
 /** Compaction moves whole records, so a pack must have room for several. */
 const MIN_RECORDS_IN_PACK = 8;
 
@@ -21,8 +23,8 @@ const MIN_RECORDS_IN_PACK = 8;
  */
 export function suitsPack(pieceBytes: number, blockBytes: number, packBytes: number): boolean {
   if (pieceBytes <= SMALL_BLOCK_BYTES) return true;
-  const isSmall =
-    blockBytes <= MAX_BLOCK_OF_PACKED_PIECE || pieceBytes <= MAX_PACKED_PIECE_OF_ANY_BLOCK;
+  const mostOfWideCode = Math.min(MAX_PACKED_PIECE_OF_WIDE_CODE, blockBytes / WIDE_RATIO);
+  const isSmall = blockBytes <= MAX_BLOCK_OF_PACKED_PIECE || pieceBytes <= mostOfWideCode;
   return isSmall && pieceBytes * MIN_RECORDS_IN_PACK <= packBytes;
 }
 
