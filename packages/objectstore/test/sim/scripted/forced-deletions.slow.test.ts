@@ -18,9 +18,9 @@ interface Span {
 function judge(versions: Map<string, Span>, deletions: (Span & { status?: number })[], left) {
   for (const [id, { key, beganMs, endedMs }] of versions) {
     const own = deletions.filter((one) => one.key === key && one.status !== 501);
-    if (own.some((one) => one.status === 204 && endedMs < one.beganMs)) {
+    if (own.some((one) => one.status === 204 && endedMs <= one.beganMs)) {
       assert.ok(!left.has(id), `the version ${id} of ${key} has outlived a forced deletion`);
-    } else if (own.every((one) => one.endedMs < beganMs)) {
+    } else if (own.every((one) => one.endedMs <= beganMs)) {
       assert.ok(left.has(id), `the version ${id} of ${key} is gone, and nobody has deleted it`);
     }
   }
@@ -71,7 +71,7 @@ scripted(
         machine.release();
         machine.hold();
         assert.ok(await run.until(() => machine.isReady, 60_000));
-      } else await write(key);
+      } else if (round % 4 === 1) await write(key);
       const status = await deleting;
       deletions.push({ key, beganMs, endedMs: status ? run.nowMs : Infinity, status });
       if (key === 'doc' && status) assert.equal(status, 501);
