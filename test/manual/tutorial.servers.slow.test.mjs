@@ -25,7 +25,7 @@ test('the tutorial does what it says, typed by a reader', async (t) => {
   const ports = await findFreePorts(3);
   await followPage(t, 'tutorial.md', [
     [
-      'npm install /path/to/clone/kontiki-0.4.0.tgz',
+      'npm install /path/to/clone/kontiki-0.5.0.tgz',
       `npm install --prefer-offline --no-audit --no-fund ${pack(folder)}`,
     ],
     // The compiler of this repository stands in. The test of the bank checks the types.
