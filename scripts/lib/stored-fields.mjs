@@ -17,7 +17,7 @@ const HEAD = [
 ];
 
 /** The `RELEASE_LEVEL` of each release. */
-const RELEASED_LEVELS = { '0.1.0': 1, '0.2.0': 2, '0.3.0': 3, '0.4.0': 4 };
+const RELEASED_LEVELS = { '0.1.0': 1, '0.2.0': 2, '0.3.0': 3, '0.4.0': 4, '0.5.0': 5 };
 
 /** What is stored outside the tables. */
 const RECORDS = ['NodeRecord', 'BackupHeader', 'CheckpointFile', 'BackedUpFile', 'Stamp'];
