@@ -16,7 +16,7 @@ import { StoreError, withNextStep } from '../../model/errors.js';
 import { APPLYING, CHANGED, LEFT_OUT, NOTES, SITE_ROLE } from '../state/site-tables.js';
 import { pairKey } from '../state/tables.js';
 import { isCarried } from './carried.js';
-import { trackLeftOut } from './left-out.js';
+import { leaveOutNew, trackLeftOut } from './left-out.js';
 
 type Writer = Transaction & Savepoints;
 type AnyCommand = Command<unknown, unknown, unknown>;
@@ -114,9 +114,11 @@ async function noting<Result>(
   tx: Writer,
   context: CommandContext<unknown>,
   body: (tx: Writer) => Result | Promise<Result>,
+  createsBucket: boolean,
 ): Promise<Result> {
   const own = new NotingTransaction(tx);
   const result = await body(own);
+  if (createsBucket) await leaveOutNew(tx, own.keys);
   const leftOut = tx.get(LEFT_OUT, '');
   noteChanges(tx, leftOut ? await trackLeftOut(tx, leftOut, own.keys) : own.keys, context);
   return result;
@@ -143,7 +145,10 @@ function guardCommand(method: string, command: AnyCommand): AnyCommand {
     tx: Writer,
     context: CommandContext<unknown>,
     body: (tx: Writer) => Result | Promise<Result>,
-  ) => (tx.get(NOTES, '') || tx.get(LEFT_OUT, '') ? noting(tx, context, body) : body(tx));
+  ) =>
+    tx.get(NOTES, '') || tx.get(LEFT_OUT, '')
+      ? noting(tx, context, body, method === 'createBucket')
+      : body(tx);
   return {
     ...command,
     apply(tx, args, context) {

@@ -10,6 +10,7 @@ import { loopSize } from '../../common/loop-size.js';
 import { endOfPrefix, numberKey, numberOfKey } from '../../db/keys.js';
 import { readEach } from '../../db/load-many.js';
 import type { Reader, Table, Transaction } from '../../db/types.js';
+import { S3_VOLUME } from '../../model/namespace.js';
 import { BLOCKS_PER_ROW } from '../state/content.js';
 import {
   LEFT_OUT,
@@ -18,6 +19,7 @@ import {
   type LeftOutBucket,
   type LeftOutRow,
   NOTES,
+  SITE,
 } from '../state/site-tables.js';
 import * as snapshots from '../state/snapshot-tables.js';
 import * as tables from '../state/tables.js';
@@ -37,6 +39,13 @@ const BY_BUCKET = new Set([
 ]);
 export const BY_LIST = prefixesOf(INLINE, LIST_INDEXES, LIST_PAGES, LIST_PARTS, LISTS, PART_PAGES);
 
+/** The name by which the settings of a copy know a bucket. */
+export const bucketText = ({ volume, name }: tables.Bucket): string =>
+  volume === S3_VOLUME ? name : `/${volume}/${name}`;
+
+export const canBeLeftOut = (bucket: tables.Bucket): boolean =>
+  bucket.layout === 'flat' && bucket.source === undefined;
+
 /** The first number in the whole key of a row. */
 export const idInKey = (key: string): number => numberOfKey(key, key.indexOf('/') + 1);
 
@@ -54,8 +63,12 @@ export const leftOutCount = async (reader: Reader, id: number): Promise<number> 
 export const rangesOf = (buckets: readonly LeftOutBucket[]): string[] =>
   buckets.flatMap(({ id }) => HOLDERS.map((prefix) => prefix + numberKey(id)));
 
-/** The list or the upload that a row holds. */
+const isGarbage = (key: string): boolean => key.startsWith(tables.GARBAGE.prefix);
+
+/** The list or the upload that a row holds. Garbage holds an upload until its parts are gone. */
 function heldBy(key: string, row: unknown): number | undefined {
+  if (isGarbage(key))
+    return (row as tables.GarbageRow | undefined)?.kind === 'parts' ? idInKey(key) : undefined;
   if (key.startsWith(tables.UPLOADS.prefix)) return (row as tables.UploadRow | undefined)?.id;
   const isSaved = key.startsWith(snapshots.SAVED.prefix);
   const holder = isSaved ? (row as snapshots.SavedRow | undefined)?.row : row;
@@ -77,9 +90,10 @@ class Counts {
   /** Makes the counts fit the present row with this key. A repetition changes nothing. */
   async refresh(key: string): Promise<void> {
     const tx = this.#tx;
-    const isLeftOut = key.startsWith(tables.PARTS.prefix)
-      ? (await leftOutCount(tx, idInKey(key))) > 0
-      : isOfLeftOutBucket(this.state, key);
+    const isLeftOut =
+      key.startsWith(tables.PARTS.prefix) || isGarbage(key)
+        ? (await leftOutCount(tx, idInKey(key))) > 0
+        : isOfLeftOutBucket(this.state, key);
     const held = isLeftOut ? heldBy(key, await tx.load(EVERY_ROW, key)) : undefined;
     const former = await tx.load(LEFT_OUT_HOLDERS, key);
     if (held === former) return;
@@ -96,8 +110,10 @@ class Counts {
     // The rows of a list that is gone were noted when they were deleted.
     if (list === undefined) return;
     const index = await this.#tx.load(LIST_INDEXES, key);
-    for (const { prefix } of [LISTS, LIST_PARTS, LIST_INDEXES, INLINE])
-      this.changed.add(prefix + key);
+    for (const { prefix } of [LISTS, INLINE]) this.changed.add(prefix + key);
+    // A row that never existed would be sent as a deletion, and many of those cause a base.
+    if (index !== undefined) this.changed.add(LIST_INDEXES.prefix + key);
+    if (await this.#tx.load(LIST_PARTS, key)) this.changed.add(LIST_PARTS.prefix + key);
     if (list.blocks === 0) this.changed.add(INLINE_TOTAL.prefix);
     for (let page = 0; page * BLOCKS_PER_ROW < list.blocks; page++)
       this.changed.add(LIST_PAGES.prefix + tables.pairKey(id, page));
@@ -110,6 +126,7 @@ class Counts {
     const count = (await leftOutCount(tx, id)) + delta;
     if (count === 0) tx.delete(LEFT_OUT_COUNTS, numberKey(id));
     else tx.put(LEFT_OUT_COUNTS, numberKey(id), count);
+    if (isGarbage(holder)) return;
     if (!holder.startsWith(tables.UPLOADS.prefix)) return await this.noteList(id);
     this.state = { ...this.state, uploads: this.state.uploads + delta };
     const parts = tx.scan(EVERY_ROW, { prefix: tables.PARTS.prefix + numberKey(id) });
@@ -129,7 +146,8 @@ export async function trackLeftOut(
   keys: ReadonlySet<string>,
 ): Promise<ReadonlySet<string>> {
   const counts = new Counts(tx, state);
-  const holders: string[] = [];
+  // Garbage comes first, and so takes over an upload before its own row lets go of it.
+  const holders = [...keys].filter(isGarbage);
   for (const key of keys) {
     const isLeftOut = isOfLeftOutBucket(state, key);
     if (!isLeftOut) counts.changed.add(key);
@@ -145,6 +163,33 @@ export async function trackLeftOut(
   for (const id of lists) if ((await leftOutCount(tx, id)) > 0) await counts.noteList(id);
   if (counts.state !== state) tx.put(LEFT_OUT, '', counts.state);
   return counts.changed;
+}
+
+/**
+ * For the changed rows of a command that creates a bucket. One with a left-out name is left out at
+ * once, since a base may run for weeks before the next round looks. It has no rows to count.
+ */
+export async function leaveOutNew(tx: Transaction, keys: ReadonlySet<string>): Promise<void> {
+  const key = [...keys].find((one) => one.startsWith(tables.BUCKETS.prefix)) ?? '';
+  const bucket = tx.get(tables.BUCKETS, key.slice(tables.BUCKETS.prefix.length));
+  const state = tx.get(LEFT_OUT, '') ?? { buckets: [], uploads: 0 };
+  const { except = [] } = tx.get(SITE, '')?.settings ?? {};
+  if (!bucket || !canBeLeftOut(bucket) || !except.includes(bucketText(bucket))) return;
+  const { id, volumeId, name } = bucket;
+  const buckets = [{ id, volumeId, name }];
+  for (const other of state.buckets) {
+    // Its predecessor stays listed while garbage still has rows of it.
+    const isReplaced = other.volumeId === volumeId && other.name === name;
+    if (!isReplaced || (await hasRows(tx, other))) buckets.push(other);
+  }
+  tx.put(LEFT_OUT, '', { ...state, buckets });
+}
+
+export async function hasRows(reader: Reader, bucket: LeftOutBucket): Promise<boolean> {
+  for (const prefix of rangesOf([bucket])) {
+    if (await reader.scan(EVERY_ROW, { prefix }).next()) return true;
+  }
+  return false;
 }
 
 /** Leaves out these buckets from now on. The next point is a base, after `countLeftOut`. */

@@ -1,6 +1,6 @@
 /** Says to which objects some rows belong, for messages. */
 import { numberKey, numberOfKey, textOfKey } from '../../db/keys.js';
-import { S3_VOLUME } from '../../model/namespace.js';
+import { bucketText } from '../../om/site/left-out.js';
 import { SAVED, type SavedRow } from '../../om/state/snapshot-tables.js';
 import {
   BUCKETS,
@@ -19,9 +19,6 @@ import type { Row } from './contents.js';
 export const MAX_NAMED_KEYS = 20;
 
 export type Scan = (prefixes: readonly string[]) => AsyncIterable<Row>;
-
-export const bucketText = ({ volume, name }: Bucket): string =>
-  volume === S3_VOLUME ? name : `/${volume}/${name}`;
 
 /** The same keys, with the key of a row that uses a list in place of each page of that list. */
 export async function ownersOf(keys: readonly string[], scan: Scan): Promise<string[]> {

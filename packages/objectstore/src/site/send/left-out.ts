@@ -5,29 +5,27 @@ import { numberKey, numberOfKey } from '../../db/keys.js';
 import { readEach } from '../../db/load-many.js';
 import type { Reader } from '../../db/types.js';
 import { withNextStep } from '../../model/errors.js';
-import { EVERY_ROW, prefixOf } from '../../om/site/carried.js';
+import { prefixOf } from '../../om/site/carried.js';
 import {
   BY_LIST,
+  bucketText,
+  canBeLeftOut,
+  hasRows,
   idInKey,
   isOfLeftOutBucket,
   leftOutCount,
-  rangesOf,
 } from '../../om/site/left-out.js';
 import { findBucket, STORE_ID, usageOf } from '../../om/state/buckets.js';
 import { LEFT_OUT, type LeftOutBucket, type LeftOutRow } from '../../om/state/site-tables.js';
 import * as snapshots from '../../om/state/snapshot-tables.js';
 import * as tables from '../../om/state/tables.js';
 import type { Row } from '../format/contents.js';
-import { bucketText } from '../format/key-names.js';
 import type { Read, Session } from '../session.js';
 
 function bucketNamed(reader: Reader, name: string): tables.Bucket | undefined {
   const { volume, bucket } = parseBucket(name);
   return findBucket(reader, volume, bucket);
 }
-
-const canBeLeftOut = (bucket: tables.Bucket): boolean =>
-  bucket.layout === 'flat' && bucket.source === undefined;
 
 /** The names in one spelling and order. A name in `former` may be that of a deleted bucket. */
 export function checkedNames(reader: Reader, names: readonly string[], former: readonly string[]) {
@@ -58,7 +56,7 @@ export async function leaveOut(session: Session, names: readonly string[]): Prom
     const present = reader.get(LEFT_OUT, '')?.buckets ?? [];
     // A deleted bucket stays listed, because a change costs a base.
     const relevant = present.filter((one) => names.length === 0 || exists(reader, one));
-    const [ids, presentIds] = [wanted, relevant].map((all) => all.map(({ id }) => id));
+    const [ids, presentIds] = [wanted, relevant].map((all) => new Set(all.map(({ id }) => id)));
     if (isDeepStrictEqual(ids, presentIds)) return undefined;
     return wanted.map(({ id, volumeId, name }) => ({ id, volumeId, name }));
   });
@@ -72,9 +70,7 @@ export async function leaveOut(session: Session, names: readonly string[]): Prom
 /** The name of a left-out bucket that has any content, which is in no point. */
 export async function findLeftOutContent(reader: Reader): Promise<string | undefined> {
   for (const bucket of reader.get(LEFT_OUT, '')?.buckets ?? []) {
-    for (const prefix of exists(reader, bucket) ? rangesOf([bucket]) : []) {
-      if (await reader.scan(EVERY_ROW, { prefix }).next()) return bucket.name;
-    }
+    if (exists(reader, bucket) && (await hasRows(reader, bucket))) return bucket.name;
   }
   return undefined;
 }

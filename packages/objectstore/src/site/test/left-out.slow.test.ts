@@ -107,3 +107,24 @@ test("two stores keep each other's copies, also in a bucket that is created anew
   assert.deepEqual(await objectsIn(at(two), 'vault'), {});
   assert.equal(`${(await objectsIn(at(one), 'data'))['key']}`, 'value');
 });
+
+test('neither a bucket that is created anew nor an aborted upload leaves the site', async () => {
+  await using world = sites();
+  const om = { settings: { maintenanceIntervalMs: 3_600_000 } };
+  const { client } = await world.start('source', { buckets: ['cache'], om });
+  const { site } = client.admin;
+  await site.set({ ...world.access, everyMs: 86_400_000, except: ['cache'] });
+  await site.sync();
+  const bases = () => world.files('points/').filter((name) => /\/\d+-0+-/.test(name));
+  const before = bases();
+  await client.deleteBucket('cache');
+  await client.createBucket('cache');
+  const upload = await client.createMultipartUpload('cache', 'open');
+  // An abort leaves the parts beyond the first 100 to the collection of garbage.
+  await Promise.all(Array.from({ length: 100 }, (_, n) => upload.putPart(n + 1, 'x')));
+  await upload.putPart(9999, bytesOf(MIB, 'part'));
+  await upload.abort();
+  const { movedBytes } = await site.sync();
+  assert.ok(movedBytes < 65_536, `${movedBytes} bytes`);
+  assert.deepEqual([bases(), before.length], [before, 1]);
+});
