@@ -212,8 +212,10 @@ export class Interpreter {
     // The state was migrated while a schema checked the input.
     if (version < stateVersion) return this.#start(context);
     this.#requireAllCanApply(program, name, stateVersion);
+    // The server's own writes keep their order, so one that waited here would hold up the gate's.
+    const hasNoEffect = name === MIGRATE && version === stateVersion;
     // `checkStateMachine` has no group, and takes no writes of the state machine.
-    if (server.codeOfPeers !== undefined && !this.#gate.isOwn(context.logData)) {
+    if (server.codeOfPeers !== undefined && !hasNoEffect && !this.#gate.isOwn(context.logData)) {
       const again = () => this.#start(context);
       if (this.#gate.closed !== undefined) return this.#gate.closed.then(again);
       if (stateVersion > 0 && version > stateVersion) {

@@ -72,10 +72,12 @@ export class AnnouncedSilence {
     const { engine, selfId } = this.#deps;
     const term = engine.currentTerm;
     const serial = this.serial + (this.serial % 2) + 1;
+    // The followers may still be blocked by the work of the silence that this one continues.
+    const wasOn = this.#isOn;
     if (engine.role === RaftPeerRole.LEADER) this.#set(serial);
     return (awaitsFollowers) => {
       if (this.#term !== term || this.#serial !== serial) return;
-      if (!awaitsFollowers) this.#set(serial + 1);
+      if (!awaitsFollowers && !wasOn) this.#set(serial + 1);
       else this.#awaited = { index: engine.commitIndex, doneIds: new Set([selfId]) };
     };
   }
