@@ -72,9 +72,11 @@ export class EventfulStateMachine extends RecordingStateMachine {
     super.notifyTermIndexUpdated(term, index);
   }
 
-  notifyConfigurationChanged(_term: number, index: number, conf: RaftConfiguration): void {
+  notifyConfigurationChanged(term: number, index: number, conf: RaftConfiguration): void {
     const ids = conf.cur.voters.map(({ id }) => id).join();
-    this.#note('configuration', index, ids, conf.old === undefined ? 'stable' : 'joint');
+    // The term 0 marks a configuration that came with a snapshot, and is not applied from the log.
+    const name = term === 0 ? 'bundled' : 'configuration';
+    this.#note(name, index, ids, conf.old === undefined ? 'stable' : 'joint');
   }
 
   notifyLeaderChanged(memberId: string, leaderId: string): void {
