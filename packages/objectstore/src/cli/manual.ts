@@ -32,6 +32,8 @@ export function pathOfPage(page: string): string {
 
 /** Adds the page that solves an error to its line, unless that line already names one. */
 export function withPage(line: string, error: unknown): string {
-  const page = isStoreError(error) && !line.includes(FOLDER) ? PAGES[error.reason] : undefined;
+  // A standby refuses a write whatever the caller's rights are.
+  if (!isStoreError(error) || error.details['isReadOnlySite'] === true) return line;
+  const page = line.includes(FOLDER) ? undefined : PAGES[error.reason];
   return page === undefined ? line : `${line} (see ${pathOfPage(page)})`;
 }
