@@ -39,7 +39,7 @@ export class Trials {
   readonly #session: Session;
   readonly #pages: Pages;
   readonly #path: string;
-  /** Its value changes whenever another connection commits, as that of a checkpoint does. */
+  /** The data version changes whenever another connection commits, such as the checkpointer's. */
   readonly #dataVersion: Statement;
   #size = { totalBytes: 0, usedBytes: 0 };
   #hasForeignKeys = true;

@@ -44,7 +44,7 @@ export interface DatabaseOptions {
 }
 
 export interface WriteOptions {
-  /** If a crash loses the changes, the next start makes them again, from a log or a trailer. */
+  /** If a crash loses the changes, the next startup makes them again, from a log or a trailer. */
   readonly isRepeatable?: boolean;
 }
 
@@ -83,7 +83,7 @@ export class Database {
   #flushing: Promise<void> = Promise.resolve();
   #nextFlush: Promise<void> | undefined;
   #due: { readonly timer: Timer; readonly delayMs: number } | undefined;
-  /** Whether a start could make all changes in `#unflushed` again. */
+  /** Whether a startup could make all changes in `#unflushed` again. */
   #isRepeatable = true;
   #failure: Error | undefined;
   #isOpen = false;

@@ -4,7 +4,7 @@ import { QuerySender } from '#src/typed/query-sender.js';
 import { MemoryLedger } from './ledgers.js';
 import type { Stage } from './stage.js';
 
-/** Its query calls `onQuery` first. To the server, it looks like a typed state machine. */
+/** A ledger whose query calls `onQuery` first. The server takes it for a typed state machine. */
 class SlowLedger extends MemoryLedger {
   readonly codeInfo = { label: 'slow', features: new Set<string>() };
   readonly [OUTCOMES] = { lastHash: 1, coversChanges: false };

@@ -172,7 +172,7 @@ export class ShardWrites {
   }
 
   /**
-   * Adds the row at once, or throws. The promise resolves when a start would find the piece.
+   * Adds the row at once, or throws. The promise resolves when a startup would find the piece.
    * Records are committed in the order of their positions, so no later one is before `pack`.
    */
   #commit(

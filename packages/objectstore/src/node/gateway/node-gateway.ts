@@ -19,7 +19,7 @@ export interface GatewayEnvironment extends RoleEnvironment {
 
 export interface NodeGateway {
   readonly port: number;
-  /** That of the main thread's gateway, for the console. */
+  /** The transfer queue of the main thread's gateway, which the console shares. */
   readonly queue: TransferQueue;
   /** New connections get this certificate. If it is unusable, this throws and the old one stays. */
   updateTls(tls: S3Tls): void;

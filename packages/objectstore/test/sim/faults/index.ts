@@ -62,7 +62,7 @@ export const FAULTS_WITHOUT_DIRECTORY: readonly Fault[] = [
   ...CODING_FAULTS.filter(({ name }) => name.endsWith('a trailer')),
 ];
 
-/** They act on threads, hosts, reads, the copy, sectors and links, wherever the metadata is. */
+/** Faults of threads, hosts, reads, the site's copy, sectors and links, which suit any node. */
 export const PART_FAULTS: readonly Fault[] = [
   ...THREAD_FAULTS,
   ...HOST_FAULTS,

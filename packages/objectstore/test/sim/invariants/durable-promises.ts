@@ -85,7 +85,7 @@ export function acknowledgedBlocks(run: Run): Observer {
   };
 }
 
-/** A start gives a shard the sequence number of the last piece that has a trailer (O-52d). */
+/** A startup gives a shard the sequence number of the last piece that has a trailer (O-52d). */
 const hasLastTrailer = (machine: Machine, report: ReplicaReport): boolean =>
   filesThatRecover(machine, report.containerId, report.commitSequenceId).length > 0;
 
