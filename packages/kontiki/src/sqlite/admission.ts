@@ -139,6 +139,7 @@ export class Admission {
       return 'unknown';
     const [{ clock }, { shortIds }] = [server.runtime, group];
     const [record, quick] = [this.#recordOf(entry.name), quickLimitsOf(roomBytes)];
+    const commitMs = clock.nowMs();
     state.commit();
     const fromMs = clock.nowMs();
     const limits = turn === undefined ? record.quickLimitsAt(fromMs, roomBytes) : NO_WRITE_LIMITS;
@@ -152,7 +153,7 @@ export class Admission {
       Math.max(meter.bytes, usage.ownBytes, Math.abs(usage.grownBytes) / 4) <= quick.bytes;
     const isQuick = isSmall && tookMs <= quick.ms;
     if (meter.isOpenEnded) record.sawOpenEnded();
-    record.tried(clock.nowMs(), tookMs, isQuick);
+    record.tried(clock.nowMs(), clock.nowMs() - commitMs, isQuick);
     if (turn === undefined && tookMs > (server.electionTimeoutMs ?? 0) / 2)
       record.sawBlocking(clock.nowMs(), tookMs);
     if (turn === undefined && !isQuick) return 'unknown';

@@ -6,7 +6,7 @@
  * An entry without that mark runs as in 0.4.0. The leader marks none while such a member is known.
  */
 import type { CodeInfo } from '../statemachine/types.js';
-import { type Request, seedOf } from '../typed/messages.js';
+import { type Request, seedStartOf } from '../typed/messages.js';
 import type { Driver } from './driver.js';
 import { NO_WRITE_LIMITS, type WriteLimits } from './write-meter.js';
 
@@ -28,7 +28,12 @@ const REVISED_WITHOUT_NUL: Rules = { isRevised: true, refusesNul: true };
  * The byte that follows has the rules in its lowest bit. The other bits are 0, or the binary
  * logarithm of the bytes that the command may write.
  */
-const MARK = Uint8Array.of(0x9b, 0x53, 0x51, 0x4c);
+const MARK = 0x9b53514c;
+const MARK_BYTES = 4;
+/** By that logarithm. */
+const LIMITS = Array.from({ length: 128 }, (_, exponent) =>
+  exponent === 0 ? NO_WRITE_LIMITS : { ...NO_WRITE_LIMITS, bytes: 2 ** exponent },
+);
 
 const REVISED_FEATURE = 'sql-rules-2';
 const CUTS_TEXT_FEATURE = 'sql-cuts-text';
@@ -51,27 +56,25 @@ export function commonRules(driver: Driver, peers: Iterable<CodeInfo | undefined
 
 export function markRules(entry: Request, rules: Rules): void {
   if (!rules.isRevised) return;
-  const seed = seedOf(entry);
-  seed.set(MARK);
-  seed[MARK.length] = Number(rules.refusesNul);
+  const at = entry.bytes.writeUInt32BE(MARK, seedStartOf(entry));
+  entry.bytes[at] = Number(rules.refusesNul);
 }
 
 /** Call it after `markRules`. The limit is rounded down. Under the first rules there is none. */
 export function markWriteLimit(entry: Request, bytes: number): void {
   const byte = byteOf(entry);
   if (byte === undefined) return;
-  seedOf(entry)[MARK.length] = byte | (Math.min(127, Math.floor(Math.log2(bytes))) << 1);
+  const exponent = Math.min(127, Math.floor(Math.log2(bytes)));
+  entry.bytes[seedStartOf(entry) + MARK_BYTES] = byte | (exponent << 1);
 }
 
 function byteOf(entry: Request): number | undefined {
-  const seed = seedOf(entry);
-  return MARK.every((byte, i) => seed[i] === byte) ? seed[MARK.length] : undefined;
+  const at = seedStartOf(entry);
+  return entry.bytes.readUInt32BE(at) === MARK ? entry.bytes[at + MARK_BYTES] : undefined;
 }
 
 export function writeLimitsOf(entry: Request): WriteLimits {
-  const exponent = (byteOf(entry) ?? 0) >> 1;
-  const { rows, allowsOpenEnded } = NO_WRITE_LIMITS;
-  return exponent === 0 ? NO_WRITE_LIMITS : { bytes: 2 ** exponent, rows, allowsOpenEnded };
+  return LIMITS[(byteOf(entry) ?? 0) >> 1] ?? NO_WRITE_LIMITS;
 }
 
 export function rulesOf(entry: Request): Rules {

@@ -145,7 +145,7 @@ export class SqliteStateMachine extends DurableStateMachine {
     session.useRules(rulesOf(entry), Math.max(state.nowMs, timeOf(entry)));
     state.beginEntry(logEntry);
     const message = session.observe(writeLimitsOf(entry), () =>
-      this.#interpreter.applyTransaction(context),
+      this.#interpreter.applyTransaction(context, entry),
     );
     this[OUTCOMES].lastHash = outcomeHashOf(message, this.#newest.codec, session.changes.sum);
     admission.applied(entry.name);

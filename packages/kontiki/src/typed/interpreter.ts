@@ -117,10 +117,9 @@ export class Interpreter {
     }
   }
 
-  applyTransaction(context: TransactionContext): Uint8Array {
+  applyTransaction(context: TransactionContext, entry = parseEntry(context.logData)): Uint8Array {
     // Whatever throws here depends on this server's code, and is fatal.
     const state = this.#host.state();
-    const entry = parseEntry(context.logData);
     if (entry.version < state.version) {
       const text = `the state was migrated to version ${state.version} meanwhile: call again`;
       return errorReply(new StateVersionError(text), {});

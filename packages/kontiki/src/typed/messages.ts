@@ -114,8 +114,12 @@ export function timeOf(entry: Request): number {
   return entry.bytes.readDoubleBE(entry.inputEnd);
 }
 
+export function seedStartOf(entry: Request): number {
+  return entry.inputEnd + TIME_BYTES;
+}
+
 export function seedOf(entry: Request): Uint8Array {
-  return entry.bytes.subarray(entry.inputEnd + TIME_BYTES);
+  return entry.bytes.subarray(seedStartOf(entry));
 }
 
 const RESULT_HEAD = Uint8Array.of(ReplyStatus.RESULT);
