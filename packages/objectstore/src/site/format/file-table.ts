@@ -13,6 +13,12 @@ export class FileTable {
     return this.#series.get(series)?.[number] ?? 0;
   }
 
+  get sum(): number {
+    let sum = 0;
+    for (const values of this.#series.values()) for (const value of values) sum += value;
+    return sum;
+  }
+
   has(id: string): boolean {
     return this.get(id) > 0;
   }

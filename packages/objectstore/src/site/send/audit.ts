@@ -4,6 +4,7 @@
  */
 import { loopSize } from '../../common/loop-size.js';
 import { inParallel } from '../../common/tasks.js';
+import { pacer } from '../../common/time.js';
 import { SITE_ROLE, type SiteRow } from '../../om/state/site-tables.js';
 import { FROZEN } from '../../om/state/tables.js';
 import { type Copy, isDamage } from '../format/copy.js';
@@ -25,8 +26,17 @@ const CALLS_AT_ONCE = 8;
 /** Before each batch, the leader checks again that it may delete. */
 const DELETION_BATCH = loopSize(256, 3);
 const SAMPLED_SHARE = 1 / 100;
+/** A longer read-back would seldom end without a failure, and would hold up the rounds. */
+const MAX_SAMPLE_BYTES = 10 * 2 ** 30;
+const MAX_SAMPLE_SECONDS = 1800;
 const MAX_CORRUPT_PACKS = 10_000;
 const FOLDERS = ['packs/', 'rows/'] as const;
+
+/** The share of a folder's files that one audit reads back. */
+export function sampledShareOf(folderBytes: number, bytesPerSecond: number): number {
+  const mostBytes = Math.min(MAX_SAMPLE_BYTES, bytesPerSecond * MAX_SAMPLE_SECONDS || Infinity);
+  return Math.min(SAMPLED_SHARE, mostBytes / folderBytes);
+}
 
 /** The packs and the files of rows that some points name. */
 class Needs {
@@ -82,7 +92,7 @@ export class Audit {
     this.#nowMs = outlet.session.host.now();
   }
 
-  /** With `isSampled`, it also reads a random hundredth of the files back. */
+  /** With `isSampled`, it also reads a random sample of the files back. */
   async run(isSampled: boolean): Promise<void> {
     const [session, site] = [this.#session, this.#site];
     this.#outlet.checkClock();
@@ -170,19 +180,25 @@ export class Audit {
 
   /** Reads each needed file that is not listed, and the sample. Returns how many are needed. */
   async #compare(isSampled: boolean): Promise<number> {
-    const { random } = this.#session.deps.runtime;
+    const { runtime } = this.#session.deps;
     const corrupt = new Set(this.#site.corruptPacks);
+    const pause = pacer(runtime);
     let files = 0;
     for (const folder of FOLDERS) {
       const sizes = await this.#copy.sizes(folder);
-      const doubtful: string[] = [];
+      const share = sampledShareOf(sizes.sum, this.#site.settings.bytesPerSecond);
+      const unlisted: string[] = [];
+      const drawn: string[] = [];
       for (const id of this.#kept[folder].ids()) {
-        const isDrawn = isSampled && random.nextUint32() < SAMPLED_SHARE * 2 ** 32;
+        const isDrawn = isSampled && runtime.random.nextUint32() < share * 2 ** 32;
         if (corrupt.has(id)) this.#noteDamage(folder + id);
-        else if (isDrawn || !sizes.has(id)) doubtful.push(id);
-        if (++files % 4096 === 0) await this.#session.step(this.#signal);
+        else if (!sizes.has(id)) unlisted.push(id);
+        else if (isDrawn) drawn.push(id);
+        if (++files % 4096 === 0) await pause();
       }
-      await inParallel(doubtful, 2, (id) => this.#readBack(folder, id));
+      await inParallel(unlisted, 2, (id) => this.#readBack(folder, id));
+      // The repair of a missing file must not wait for the sample, which may fail.
+      if (!this.#isCurrentDamaged) await inParallel(drawn, 2, (id) => this.#readBack(folder, id));
     }
     return files;
   }

@@ -10,7 +10,7 @@ import { FileTable } from '../format/file-table.js';
 import { FileIds, seriesTimeOf } from '../format/names.js';
 import { unlessDamaged } from '../format/points.js';
 import type { Session } from '../session.js';
-import { COPY_LABEL } from '../targets/target.js';
+import { COPY_LABEL, SLICE_BYTES } from '../targets/target.js';
 import { Unreadable } from './unreadable.js';
 
 const MAX_LABELS = 16;
@@ -87,9 +87,10 @@ export class Outlet {
     return this.base;
   }
 
-  /** Waits until the rate allows these bytes. */
+  /** Waits until the rate allows these bytes. All transfers take turns, a slice at a time. */
   async limit(bytes: number): Promise<void> {
-    await this.#throttle?.take(bytes, this.session.signal);
+    for (let left = bytes; left > 0; left -= SLICE_BYTES)
+      await this.#throttle?.take(Math.min(left, SLICE_BYTES), this.session.signal);
   }
 
   /** A store that does not trust its clock could lock a file for years, which nobody can undo. */

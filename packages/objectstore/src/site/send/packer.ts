@@ -37,6 +37,8 @@ const serves = (place: Place | undefined, block: StoredBlock, isUsable: Usable) 
   place !== undefined && place[3] >= block[2] && isUsable(place);
 
 export class Packer {
+  /** How long it has waited for the packs on their way. */
+  waitedMs = 0;
   readonly #outlet: Outlet;
   readonly #copy: Copy;
   readonly #isUsable: Usable;
@@ -93,7 +95,10 @@ export class Packer {
   }
 
   async #sendBatch(): Promise<void> {
+    const { clock } = this.#outlet.session.deps.runtime;
+    const fromMs = clock.nowMs();
     while (this.#running.size >= PACKS_AT_ONCE) await Promise.race(this.#running);
+    this.waitedMs += clock.nowMs() - fromMs;
     if (this.#failure !== undefined) throw this.#failure.error;
     const batch = this.#batch;
     if (batch.length === 0) return;

@@ -10,6 +10,7 @@
  * The packs among them are recorded, and are not sent again.
  */
 import { loopSize } from '../../common/loop-size.js';
+import { pacer } from '../../common/time.js';
 import { levelOf } from '../../db/levels.js';
 import type { Reader } from '../../db/types.js';
 import { StoreError, withNextStep } from '../../model/errors.js';
@@ -31,7 +32,7 @@ import {
   type RowsFile,
 } from '../format/contents.js';
 import type { Copy } from '../format/copy.js';
-import { FileTable } from '../format/file-table.js';
+import { type FileList, FileTable } from '../format/file-table.js';
 import { MAX_NAMED_KEYS, nameRows, ownersOf, type Scan } from '../format/key-names.js';
 import { pointNamed } from '../format/names.js';
 import { flat, indexOf, type Read, type Session, storedPages } from '../session.js';
@@ -43,9 +44,10 @@ import { Packer, type Usable } from './packer.js';
 /** Deflating a file of rows takes the main thread a few milliseconds. */
 const ROWS_FILE_CHARACTERS = loopSize(512 * 1024, 2048);
 const ROWS_FILES_AT_ONCE = 4;
-/** If the blocks of a view take longer, the view is released until fewer are missing. */
+/** If the target needs longer for the blocks of a view, it is released until fewer are missing. */
 const PINNED_MS = loopSize(600_000, 5000);
-/** Clients may write faster than the target takes it. The view is then pinned anyway. */
+/** The last attempt of a round. The database keeps all that is written while a view is pinned. */
+const LAST_PINNED_MS = loopSize(3_600_000, 60_000);
 const MAX_UNPINNED_PASSES = 3;
 
 class TooManyBlocks extends Error {}
@@ -148,7 +150,9 @@ export class PointWriter {
       await this.#sendBlocks(host.read, changedBlockPages(host.read, this.notesIndex));
       if (deps.runtime.clock.nowMs() - startedMs < PINNED_MS) break;
     }
-    await this.#writePinned(Number.POSITIVE_INFINITY);
+    if (await this.#writePinned(LAST_PINNED_MS)) return;
+    const problem = 'clients write faster than the target takes their data, so no point is complete';
+    throw withNextStep('Unavailable', problem, 'Raise --rate, or leave buckets out with --except');
   }
 
   /** A base relies on no pack that is not listed, so it repairs and compacts the copy. */
@@ -186,12 +190,10 @@ export class PointWriter {
 
   /** With `limitMs`, the rows are those of a pinned view. */
   async #sendBlocks(read: Read, pages: AsyncIterable<Row[]>, limitMs?: number) {
-    const { clock } = this.#session.deps.runtime;
-    const endMs = clock.nowMs() + (limitMs ?? Number.POSITIVE_INFINITY);
     const packer = new Packer(this.#outlet, this.#copy, this.#stays, limitMs !== undefined);
     const onBlock = (bytes: number): void => {
       if (this.leftBytes) this.leftBytes = Math.max(0, this.leftBytes - bytes);
-      if (clock.nowMs() > endMs) throw new TooManyBlocks();
+      if (packer.waitedMs > (limitMs ?? Number.POSITIVE_INFINITY)) throw new TooManyBlocks();
     };
     try {
       for await (const page of withoutLeftOut(read, pages)) {
@@ -232,7 +234,9 @@ export class PointWriter {
       }
       const { files, lacking } = await this.#sendRows(view);
       hold[Symbol.dispose]();
-      await this.#complete(view, { number, atMs }, this.#headerOf(view, timeMs, files, lacking));
+      const sparsePacks = this.#parent ? undefined : await this.#sparseAmong(files.packs);
+      const header = { ...this.#headerOf(view, timeMs, files, lacking), sparsePacks };
+      await this.#complete(view, { number, atMs }, header);
       return true;
     });
   }
@@ -295,13 +299,21 @@ export class PointWriter {
     return await nameRows(owners, () => flat(storedPages(read, [BUCKETS.prefix])));
   }
 
+  /** The packs of which less than half is in use. A base of 40 TB has millions to look at. */
+  async #sparseAmong(used: FileTable): Promise<FileList> {
+    const sparse = new FileTable();
+    const pause = pacer(this.#session.deps.runtime);
+    let count = 0;
+    for (const pack of used.ids()) {
+      if (2 * storedSizeOf(used.get(pack)) < this.#sizes.get(pack)) sparse.add(pack);
+      if (++count % 4096 === 0) await pause();
+    }
+    return sparse.toList();
+  }
+
   #headerOf(view: Reader, timeMs: number, rows: RowsFiles, lacking?: LackingObjects): PointHeader {
     const { openKeys, leases, deadlines, freedBlocks, ...counters } = countersOf(view);
     counters.multipartUploads -= view.get(LEFT_OUT, '')?.uploads ?? 0;
-    const sparse = new FileTable();
-    for (const pack of this.#parent ? [] : rows.packs.ids()) {
-      if (2 * storedSizeOf(rows.packs.get(pack)) < this.#sizes.get(pack)) sparse.add(pack);
-    }
     return {
       version: COPY_VERSION,
       level: levelOf(view),
@@ -311,7 +323,6 @@ export class PointWriter {
       files: rows.files,
       tables: [...rows.tables],
       packs: rows.packs.toList(),
-      sparsePacks: this.#parent ? undefined : sparse.toList(),
       counters,
       settings: this.#session.site.settings,
       lacking,

@@ -24,6 +24,8 @@ const DAY_MS = 24 * HOUR_MS;
 const MAX_POINTS_IN_CHAIN = loopSize(12_000, 12);
 /** The changes of a small store outweigh its base soon, and a base is no cheaper for that. */
 const MIN_OUTWEIGHING_ROWS = loopSize(100_000, 100);
+/** A reader's work grows with the square of the changed rows that follow a base. */
+const MAX_OUTWEIGHING_ROWS = 5_000_000;
 const RETRY_MS = loopSize(600_000, 5000);
 
 interface Background {
@@ -166,7 +168,9 @@ export class Sender {
     if (isBaseDue(site, host.now()) && (isAudited || this.#backgroundFailure !== undefined)) {
       this.#startBase(copy);
     } else if (!isAudited || isSampleDue) {
-      this.#start(undefined, (signal) => new Audit(this.#outlet, copy, signal).run(isSampleDue));
+      // A sample that fails again and again must not hold up the expiry and the locks.
+      const isSampled = isSampleDue && (isAudited || this.#backgroundFailure === undefined);
+      this.#start(undefined, (signal) => new Audit(this.#outlet, copy, signal).run(isSampled));
     }
   }
 
@@ -199,11 +203,12 @@ export class Sender {
   }
 }
 
-function isBaseDue({ base, settings, lockedUntilMs = 0 }: SiteRow, nowMs: number): boolean {
+export function isBaseDue({ base, settings, lockedUntilMs = 0 }: SiteRow, nowMs: number): boolean {
   // Locks are extended after a base.
   if (settings.isLocked && lockedUntilMs < nowMs + settings.keepMs) return true;
   if (base === undefined || base.laterPoints >= MAX_POINTS_IN_CHAIN) return true;
-  if (base.laterRows > Math.max(MIN_OUTWEIGHING_ROWS, base.rows)) return true;
+  const mostRows = Math.min(MAX_OUTWEIGHING_ROWS, Math.max(MIN_OUTWEIGHING_ROWS, base.rows));
+  if (base.laterRows > mostRows) return true;
   return nowMs - base.startedMs >= Math.min(7 * DAY_MS, settings.keepMs / 2);
 }
 

@@ -4,6 +4,7 @@ import type { VirtualFileSystem } from 'kontiki';
 import { dirname, join } from 'kontiki/internal';
 import { codeOf, unlessMissing } from '../../common/files.js';
 import { isStoreError, messageOf, withNextStep } from '../../model/errors.js';
+import { FORMAT_FILES } from '../format/names.js';
 import {
   type ByteRange,
   type ListedFile,
@@ -73,8 +74,12 @@ export class FolderTarget implements Target {
     if (lockUntilMs !== undefined) await this.extendLock();
     const fs = this.#fs;
     const path = join(this.#root, name);
+    // A write that waited for the rate within the gate would let the calls behind it time out.
+    for (let at = 0; at < bytes.length; at += SLICE_BYTES)
+      await pace(Math.min(SLICE_BYTES, bytes.length - at));
     await this.#run(signal, async () => {
       // The root is never created, because it may be the mount point of a drive that is absent.
+      if (/^(packs|rows|points)\//.test(name)) await this.#requireCopy();
       const folders = name.split('/').slice(0, -1);
       for (let depth = 1; depth <= folders.length; depth++) {
         const folder = join(this.#root, ...folders.slice(0, depth));
@@ -86,9 +91,8 @@ export class FolderTarget implements Target {
       const file = await fs.open(path + UNFINISHED, 'w');
       try {
         for (let at = 0; at < bytes.length; at += SLICE_BYTES) {
-          const slice = bytes.subarray(at, at + SLICE_BYTES);
-          await pace(slice.length);
-          await file.writev([slice], at);
+          await pace(0);
+          await file.writev([bytes.subarray(at, at + SLICE_BYTES)], at);
         }
         await file.sync();
       } catch (error) {
@@ -151,6 +155,14 @@ export class FolderTarget implements Target {
   async extendLock(): Promise<void> {
     const next = 'Leave out --lock, or use a bucket with object lock';
     throw withNextStep('NotSupported', 'a folder cannot lock its files', next);
+  }
+
+  /** A drive may be unmounted in the middle of a round, which leaves an empty folder. */
+  async #requireCopy(): Promise<void> {
+    for (const name of FORMAT_FILES)
+      if (await unlessMissing(this.#fs.stat(join(this.#root, name)))) return;
+    const next = 'Check that its drive or share is mounted';
+    throw unavailable(`there is no copy at ${this.#root} any more`, next);
   }
 
   async #describe(names: readonly string[]): Promise<ListedFile[]> {

@@ -13,7 +13,7 @@ export interface ListedFile {
 
 export interface PutOptions {
   readonly signal: AbortSignal;
-  /** Awaited before each slice is sent. */
+  /** Awaited before each slice is sent. With 0 bytes it only reports progress. */
   pace(bytes: number): Promise<void>;
   /** Asks for a retention in compliance mode. */
   readonly lockUntilMs?: number | undefined;

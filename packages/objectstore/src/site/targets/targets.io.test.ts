@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { readdirSync } from 'node:fs';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import type { VirtualFileSystem } from 'kontiki';
+import { temporaryFolder } from '../../drive/late-mount.test-support.js';
 import { Outgoing } from '../../node/outgoing/outgoing.js';
 import { machineFileSystem } from '../../rpc/file-system.js';
 import { FolderTarget } from './folder-target.js';
@@ -92,6 +94,25 @@ test('a reply that is no listing, or that never ends, does not pass for all file
   ]) {
     await list(body, (names) => assert.rejects(names, { reason: 'Unavailable' }));
   }
+});
+
+test('a folder that has lost its drive takes no file of a round', async () => {
+  using folder = temporaryFolder();
+  const target = new FolderTarget(machineFileSystem(), folder.path);
+  await assert.rejects(target.put('packs/a/0', Buffer.alloc(1), PUT), /no copy at .* mounted/);
+  assert.deepEqual(readdirSync(folder.path), []);
+  for (const name of ['format-spare', 'packs/a/0']) await target.put(name, Buffer.alloc(1), PUT);
+  assert.deepEqual(await namesIn(target), ['format-spare', 'packs/a/0']);
+});
+
+test('writes to a folder that wait for the rate hold up no other call', async () => {
+  using folder = temporaryFolder();
+  const target = new FolderTarget(machineFileSystem(), folder.path);
+  let waiting = 0;
+  const pace = () => new Promise<void>(() => waiting++);
+  for (const name of 'abc') void target.put(name, Buffer.alloc(1), { signal, pace });
+  assert.equal(await target.get('a', AbortSignal.timeout(30_000)), undefined);
+  assert.equal(waiting, 3);
 });
 
 test('a share that hangs takes two threads, however often it is tried', async () => {
