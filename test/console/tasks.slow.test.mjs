@@ -47,6 +47,8 @@ test('versions are deleted, a bucket is emptied, and the log says by whom', opti
   const { Versions, DeleteMarkers } = await s3.listObjectVersions({ Bucket });
   assert.deepEqual([Versions.map(({ Key }) => Key), DeleteMarkers], [['ab', 'dir/c'], undefined]);
   await role('button', 'Close the progress').click();
+  await role('button', 'History').click();
+  await role('row', /Delete.*\ba\b/).waitFor();
 
   await go('buckets');
   await role('button', 'Delete files').click();
@@ -187,6 +189,8 @@ test('the overview shows drives, and redundancy is an informed choice', options,
     .waitFor();
   await see('Room for objects');
   await see('3 MiB');
+  await see('Last backup');
+  await see('Recent traffic of all drives');
   await inspect('overview');
   const plain = await page.locator('main :is(.stats, .card)').allInnerTexts();
   assert.doesNotMatch(plain.join(), /datanode|container|replica|\bOM\b|SCM/i);

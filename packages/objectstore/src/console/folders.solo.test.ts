@@ -84,6 +84,18 @@ test('all versions go, over several pages, apart from what is denied or locked',
   assert.deepEqual([await left(''), await left('f/')], [[], ['f/held', 'f/secret']]);
 });
 
+test('an interrupted deletion of all versions makes no old version current', async () => {
+  await client.createBucket('long');
+  await set('long', { versioning: 'enabled' });
+  await Promise.all(Array.from({ length: 510 }, () => client.put('long', 'k', '')));
+  await client.delete('long', 'k');
+  const step = { action: 'purge', bucket: 'long', path: 'k' };
+  assert.notEqual((await user.call('POST store/objects', step)).json.next, null);
+  assert.deepEqual((await list('long')).items, []);
+  assert.deepEqual(await batch('purge', 'long', 'k'), [1]);
+  assert.deepEqual((await list('long', { versions: true })).items, []);
+});
+
 test('a rename takes the rights to both names, and replaces nothing', async () => {
   await client.createBucket('names', { layout: 'directories' });
   for (const key of ['a', 'b', 'f/secret']) await client.put('names', key, key);

@@ -62,6 +62,7 @@ export class Folders {
   ): Promise<AsyncIterable<ArchiveEntry>> {
     const found = await this.#access.lookUp({ bucket });
     const paths = [...new Set(names)].sort().map((name) => prefix + name);
+    this.#access.noteObjects(paths.map((objectName) => ({ objectName })));
     for (const path of paths)
       if (path.endsWith('/')) this.#authorizeListing('ListBucket', found, path);
     const keysOf = (path: string) =>
@@ -120,10 +121,9 @@ export class Folders {
     const items = page.items.filter(({ key }) => isFolder(path) || key === path);
     const cutKey = page.isTruncated ? items[page.items.length - 1]?.key : undefined;
     const whole = items.filter(({ key }) => key !== cutKey);
-    const versions = (whole.length > 0 ? whole : items).map(({ key, versionId }) => ({
-      key,
-      versionId,
-    }));
+    // The newest version goes last, so that an interruption makes no older one current.
+    const chosen = whole.length > 0 ? whole : items.slice(1);
+    const versions = chosen.map(({ key, versionId }) => ({ key, versionId }));
     const { done, failures } = await this.#delete(found, versions);
     if (cutKey === undefined) return { done, failures, next: null };
     // A key counts in the step that deletes its last version.

@@ -1,11 +1,12 @@
 /** Selects among the records of the audit log. */
+import { unescape as unescapeUrl } from 'node:querystring';
 import type { AuditedObject, AuditKind, AuditRecord } from './audit.js';
 
 /** Which audit records to find. A record must fit every field that is given. */
 export interface AuditQuery {
   /** `BUCKET`, or `/VOLUME/BUCKET`. */
   readonly bucket?: string | undefined;
-  /** The beginning of an object's key. An action on a whole folder above it fits too. */
+  /** The beginning of an object's key. An action on a folder above it fits too, as does a copy. */
   readonly prefix?: string | undefined;
   /** The name of a user, or the id of an access key. */
   readonly user?: string | undefined;
@@ -22,14 +23,23 @@ export const MAX_AUDIT_LIMIT = 1000;
 /** The objects that a found record keeps. The tag `objects` then has their full count. */
 const MAX_FOUND_OBJECTS = 10;
 
+/** Whether the record is that of a copy whose source fits. The source is as the caller sent it. */
+function hasSource({ tags }: AuditRecord, { bucket, prefix = '' }: AuditQuery): boolean {
+  const [path] = tags?.['source']?.split('?', 1) ?? [];
+  if (path === undefined) return false;
+  const [, name, key = ''] = /^\/?([^/]*)\/(.*)$/s.exec(unescapeUrl(path)) ?? [];
+  return (bucket === undefined || name === bucket) && key.startsWith(prefix);
+}
+
 /** The record with only the objects that fit, or undefined if it does not fit. */
 export function matchOf(record: AuditRecord, query: AuditQuery): AuditRecord | undefined {
   const { bucket, prefix = '', user, kinds = DEFAULT_AUDIT_KINDS } = query;
   const { api, tags } = record;
-  if (!kinds.includes(record.kind) || (bucket !== undefined && api.bucket !== bucket))
-    return undefined;
+  if (!kinds.includes(record.kind)) return undefined;
   if (user !== undefined && record.user !== user && record.accessKey !== user) return undefined;
-  const isOfTrees = tags?.['recursive'] === 'true' || api.name.startsWith('Rename');
+  if (hasSource(record, query)) return record;
+  if (bucket !== undefined && api.bucket !== bucket) return undefined;
+  const isOfTrees = tags?.['recursive'] === 'true' || /^(Rename|GetArchive)/.test(api.name);
   const fits = (name: string | undefined): boolean =>
     name !== undefined &&
     (name.startsWith(prefix) || (isOfTrees && prefix.startsWith(name.replace(/\/?$/, '/'))));

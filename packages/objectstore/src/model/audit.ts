@@ -154,8 +154,16 @@ const KINDS: readonly (readonly [AuditKind, RegExp])[] = [
   ['read', /^(ServerInfo|ServiceList|SnapshotDiff|Metrics|Unknown)/],
 ];
 
-export const kindOf = (name: string): AuditKind =>
-  KINDS.find(([, names]) => names.test(name))?.[0] ?? 'change';
+const MAX_KNOWN_KINDS = 1000;
+const knownKinds = new Map<string, AuditKind>();
+
+export function kindOf(name: string): AuditKind {
+  const known = knownKinds.get(name);
+  if (known !== undefined) return known;
+  const kind = KINDS.find(([, names]) => names.test(name))?.[0] ?? 'change';
+  if (knownKinds.size < MAX_KNOWN_KINDS) knownKinds.set(name, kind);
+  return kind;
+}
 
 /** JSON leaves these characters as they are, and a terminal would obey them. */
 export const jsonLine = (value: unknown): string =>
@@ -211,7 +219,9 @@ export function auditLineOf(event: AuditEvent, origin: AuditOrigin): AuditLine {
     requestQuery: event.requestQuery,
     tags: event.tags,
   };
-  return { line: jsonLine(record), class: error === undefined ? kind : 'failure' };
+  const { objects = [] } = event;
+  const isRefused = objects.length > 0 && objects.every((one) => one.error !== undefined);
+  return { line: jsonLine(record), class: error !== undefined || isRefused ? 'failure' : kind };
 }
 
 /** The named members of `source` as texts, apart from objects and empty ones. Undefined if none. */

@@ -43,6 +43,8 @@ export function subjectOf(
   reply: Reply | undefined,
 ): Pick<AuditEvent, 'bucket' | 'object' | 'objects' | 'tags'> {
   const { bucket, key, ...facts } = gather(request, {});
+  // This command has no such field, and always deletes whole trees.
+  if (request.deleteKeysRequest !== undefined) facts['recursive'] = 'true';
   const { volume = '' } = facts;
   return {
     bucket: !bucket ? undefined : volume === S3_VOLUME ? bucket : `/${volume}/${bucket}`,

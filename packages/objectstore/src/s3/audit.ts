@@ -20,6 +20,13 @@ export const MINIO_NAMES: Readonly<Record<string, string>> = {
   PutObjectLockConfiguration: 'PutBucketObjectLockConfig',
 };
 
+/** A write that is refused before its operation is known must not count as a read. */
+const UNKNOWN_NAMES: Readonly<Record<string, string>> = {
+  PUT: 'PutUnknown',
+  POST: 'PostUnknown',
+  DELETE: 'DeleteUnknown',
+};
+
 /** Only these parameters are recorded, because others hold signatures and tokens. */
 const OF_S3 = ['versionId', 'uploadId', 'partNumber', 'prefix'];
 const OF_ADMIN = 'accessKey user users group userOrGroup name policyName status'.split(' ');
@@ -34,9 +41,11 @@ export function auditEventOf(trace: Trace, durationMs: number): AuditEvent | und
   const isOfS3 = !isAdmin && operation !== 'Sts' && operation !== 'Metrics';
   const query = request?.query.size ? request.query : undefined;
   const source = isOfS3 ? request?.headers.get('x-amz-copy-source') : undefined;
+  const name =
+    operation === 'Unknown' ? UNKNOWN_NAMES[exchange.message.method ?? ''] : MINIO_NAMES[operation];
   return {
     via: isOfS3 ? 's3' : operation === 'Sts' ? 'sts' : 'admin',
-    name: notes.name ?? MINIO_NAMES[operation] ?? operation,
+    name: notes.name ?? name ?? operation,
     bucket: isOfS3 ? request?.bucket : query?.get('bucket'),
     object: notes.key ?? ((isOfS3 && request?.key) || undefined),
     versionId: query?.get('versionId'),

@@ -105,7 +105,8 @@ async function serve(
         tuneServerProcess();
         if (options.disks?.length) watchMainThread(logger);
         if (flags.json) printJson<'start, server'>(readyLine(node, options));
-        else printWelcome(node, options);
+        else if (!feedsAuditLog(options)) printWelcome(node, options);
+        else logger.log('info', `the node serves at ${node.s3Endpoint ?? node.address}`);
       }
       state.formerId = node.id;
       state.wasReady = true;
@@ -126,9 +127,13 @@ function watchFiles(renew: (renewal: Renewal) => void, flags: StartFlags, logger
   watchCertificates(paths, () => renew({ https: httpsOf(flags) }), logger);
 }
 
+/** Whether standard output leads to a program that collects audit records. */
+const feedsAuditLog = ({ audit }: NodeOptions): boolean =>
+  audit?.file === '-' && !process.stdout.isTTY;
+
 /** Output may end up in a log: a secret is printed when it is new, later only to a terminal. */
 function secretToShow({ accessKey }: StoreNode, options: NodeOptions): string | undefined {
-  if (options.accessKey !== undefined) return undefined;
+  if (options.accessKey !== undefined || feedsAuditLog(options)) return undefined;
   return accessKey?.isNew || process.stdout.isTTY ? accessKey?.secret : undefined;
 }
 

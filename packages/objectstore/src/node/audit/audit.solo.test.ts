@@ -8,6 +8,7 @@ import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { eventually } from 'kontiki/testing';
 import { ObjectStore } from '../../client/object-store.js';
+import { auditLineOf } from '../../model/audit.js';
 import { omDefinition } from '../../om/index.js';
 import { STEPS as OZONE_STEPS } from '../../ozone/audit.js';
 import {
@@ -86,6 +87,9 @@ async function recordOf(action, name = '') {
   assert.equal(found.length, 1, `${name}: ${JSON.stringify(found)}`);
   return found[0];
 }
+
+const namesFor = async (query) =>
+  (await client.admin.searchAudit({ bucket: 'files', ...query })).records.map(({ api }) => api.name);
 
 async function logIn(id, secret) {
   const headers = { 'content-type': 'application/json' };
@@ -174,6 +178,9 @@ test("every command of Ozone's clients gives one record", async (t) => {
     [api.bucket, api.object, kind, error],
     ['files', 'by-ozone', 'deletion', undefined],
   );
+  const deleteKeys = { volumeName: 's3v', bucketName: 'files', keys: ['tree'] };
+  await submit('DeleteKeys', { deleteKeysRequest: { deleteKeys } });
+  assert.deepEqual(await namesFor({ prefix: 'tree/leaf' }), ['DeleteKeys']);
 });
 
 test('a deletion names each object and its result, whichever way it came', async () => {
@@ -211,6 +218,43 @@ test('a deletion names each object and its result, whichever way it came', async
     );
   assert.deepEqual(await whoDeleted('console/gone'), ['bob console 1']);
   assert.deepEqual(await whoDeleted('c'), ['carol client 1', 'bob console 2']);
+});
+
+test('a copy and a ZIP are found by what they have read', async () => {
+  await store.client.createBucket('loot');
+  await store.client.put('files', 'hr/pay ü.xls', 'x');
+  const headers = { 'x-amz-copy-source': '/files/hr/pay%20%C3%BC.xls' };
+  await recordOf(() => root.send('PUT', '/loot/k', { headers }));
+  const page = await logIn(ROOT.id, ROOT.secret);
+  const { url } = await page('POST', 'store/archives', {
+    bucket: 'files',
+    prefix: '',
+    names: ['hr/'],
+  });
+  await recordsOf(async () => (await fetch(new URL(url, store.node.consoleUrl))).arrayBuffer());
+  const kinds = ['read', 'change'];
+  assert.deepEqual(await namesFor({ prefix: 'hr/pay ü', kinds }), ['GetArchive', 'CopyObject']);
+  assert.deepEqual(await namesFor({ bucket: 'loot', prefix: 'hr/', kinds }), []);
+});
+
+test('a write that is refused for its headers is no read', async () => {
+  const headers = { authorization: 'malformed' };
+  for (const [method, kind] of Object.entries({ PUT: 'change', DELETE: 'deletion', GET: 'read' })) {
+    const record = await recordOf(() => anonymous.send(method, '/files/k', { headers }));
+    assert.deepEqual([record.kind, record.api.statusCode], [kind, 400]);
+  }
+});
+
+test('a batch of which every key is refused pushes no deletion out of memory', () => {
+  const classOf = (...errors) => {
+    const objects = errors.map((error) => ({ objectName: 'k', error }));
+    const event = { name: 'DeleteMultipleObjects', via: 's3', statusCode: 200, durationMs: 1 };
+    return auditLineOf({ ...event, objects }, { clusterId: '', node: '', timeMs: 0 }).class;
+  };
+  assert.deepEqual(
+    [classOf('AccessDenied'), classOf('AccessDenied', undefined)],
+    ['failure', 'deletion'],
+  );
 });
 
 test('a lifecycle rule names what it has deleted', async () => {
