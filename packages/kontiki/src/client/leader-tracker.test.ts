@@ -48,6 +48,12 @@ class FakeConnections implements FailoverConnections {
   }
 }
 
+it('a leader that is known from elsewhere ends the wait for the former one', () => {
+  const { tracker, connections } = setUp([peerOf('a'), peerOf('b')], 'a');
+  for (const id of ['a', 'stranger', 'b', 'b']) tracker.follow(id);
+  assert.deepEqual([tracker.leaderId, connections.resets], ['b', ['a']]);
+});
+
 it('another server is tried when one has no leader to get a read index from', () => {
   const { tracker } = setUp([peerOf('a'), peerOf('b')], 'a');
   tracker.onLeaderless(replyOf('b'));

@@ -202,6 +202,14 @@ export class LeaderTracker {
     return next !== undefined;
   }
 
+  /** Takes a leader that is known from elsewhere. Requests that wait for another are sent again. */
+  follow(leaderId: RaftPeerId): void {
+    const formerId = this.#leaderId;
+    if (leaderId === formerId || !this.#peers.some(({ id }) => id === leaderId)) return;
+    this.#leaderId = leaderId;
+    this.#connections.reset(formerId);
+  }
+
   /** Sends the next requests elsewhere if `serverId`, which is slow to reply, is the guess. */
   onSuspected(serverId: RaftPeerId): void {
     if (serverId !== this.#leaderId) return;

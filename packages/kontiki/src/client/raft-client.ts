@@ -169,6 +169,11 @@ export class RaftClient {
     return this.#core.leader.leaderId;
   }
 
+  /** @internal See `LeaderTracker.follow`. */
+  followLeader(leaderId: RaftPeerId): void {
+    this.#core.leader.follow(leaderId);
+  }
+
   /**
    * Sends the next requests to another member if `serverId` is the presumed leader, without waiting
    * for those in flight to time out.

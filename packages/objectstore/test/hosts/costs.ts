@@ -70,6 +70,10 @@ export async function pace(store: BedStore): Promise<{ slow: Times; dead: Times 
     const medians = [await medianMs(request), await medianMs(request), await medianMs(request)];
     return medians.sort((a, b) => a - b)[1] ?? Number.NaN;
   };
+  // Otherwise the first measurement would have colder code than the second.
+  for (const endMs = performance.now() + 20_000; performance.now() < endMs; ) {
+    await Promise.all([put(), get()]);
+  }
   const settled = async (name: 'slow-link' | 'kill'): Promise<Times> => {
     await FAULTS[name].inject({ store, victim, peer });
     for (const endMs = performance.now() + 10_000; performance.now() < endMs; ) {

@@ -112,3 +112,21 @@ test('a connection that takes nothing is closed, and restored as the policy says
   await channel.close();
   assert.throws(() => channel.attach('a', { onReply() {}, onLost() {} }), /closed/);
 });
+
+test('a new stream does not queue behind the data of streams that were given up', () => {
+  const { channel, connections, reply, writeAll } = setUp();
+  const receiver = { onReply() {}, onLost() {} };
+  reply(true, 0, 0);
+  reply(false, 9, 9);
+  for (const [isWritten, count] of [
+    [true, 1],
+    [false, 2],
+  ]) {
+    channel.send(createHead(IDS, false, 0, 1), [Uint8Array.of(1)], () => undefined);
+    if (isWritten) writeAll();
+    assert.equal(channel.streamCount, 0);
+    channel.attach('next', receiver);
+    channel.detach('next', receiver);
+    assert.equal(connections.length, count);
+  }
+});

@@ -45,6 +45,8 @@ export class StreamChannel {
   /** When the first packet since the last reply was sent. */
   #awaitedSinceMs = NEVER;
   #unwritten = 0;
+  /** Those of them that have data. */
+  #unwrittenData = 0;
   #progressMs = 0;
   #failures = 0;
   #mustMove = false;
@@ -85,7 +87,8 @@ export class StreamChannel {
     const { settings, runtime } = this.environment;
     // Streams that were aborted early have had no timeout that would have shown this.
     const isSilent = runtime.clock.nowMs() - this.#awaitedSinceMs > settings.requestTimeoutMs;
-    if (isSilent && this.#receivers.size === 0) this.#leave();
+    // On a slow link, the data of such streams would pile up in the socket.
+    if ((isSilent || this.#unwrittenData > 0) && this.#receivers.size === 0) this.#leave();
     this.#receivers.set(key, receiver);
     if (this.#connection === undefined) this.#connect();
   }
@@ -110,8 +113,13 @@ export class StreamChannel {
     if (this.#unwritten++ === 0) this.#progressMs = clock.nowMs();
     this.#stall.arm();
     const connection = this.#connection;
+    const dataCount = Number(!head.isHeader && data.length > 0);
+    this.#unwrittenData += dataCount;
     connection.send(head, data, () => {
-      if (!this.#left.has(connection)) this.#unwritten--;
+      if (!this.#left.has(connection)) {
+        this.#unwritten--;
+        this.#unwrittenData -= dataCount;
+      }
       this.#progressMs = clock.nowMs();
       onWritten();
     });
@@ -132,6 +140,7 @@ export class StreamChannel {
     this.#left.add(connection);
     this.#connection = undefined;
     this.#unwritten = 0;
+    this.#unwrittenData = 0;
     this.#stall.cancel();
     // If it works after all, the server gets the aborts that are queued.
     connection.close();

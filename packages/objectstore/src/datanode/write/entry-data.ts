@@ -37,6 +37,8 @@ export class EntryData {
   /** The entries that are waiting for bytes from other members. */
   readonly #fetching = new Map<AbortController, number>();
   #stopReason: Error | undefined;
+  /** The member that has supplied the last chunk is asked first, since another may be cut off. */
+  #supplierId: string | undefined;
   /** Tells entries that were written before the last truncation from those after it. */
   readonly #truncations: number[] = [];
   /** No entry or truncation overtakes an entry whose bytes are being verified (spec: O-112b). */
@@ -202,13 +204,15 @@ export class EntryData {
       const isClosed = state !== 'open' && state !== 'sealed';
       if (isClosed || (await container.load(request.localId)) === 'deleted') return undefined;
       const failures: string[] = [];
-      for (const peer of this.#deps.peers()) {
+      const rank = ({ id }: NodeRef): number => Number(id !== this.#supplierId);
+      for (const peer of this.#deps.peers().toSorted((a, b) => rank(a) - rank(b))) {
         try {
           const { data } = await fetches.run(() => connections.to(peer).call(request, signal));
           if (data === undefined || !matchesChunk(request.chunk as Chunk, data)) {
             throw new StoreError('Corrupt', `${peer.address} sent other bytes`);
           }
           metrics.fetched.increment(data.length);
+          this.#supplierId = peer.id;
           return data;
         } catch (error) {
           signal.throwIfAborted();

@@ -34,6 +34,10 @@ export class LocalWrites implements WriteTarget {
     this.#clientId = ClientId.of(dependencies.environment.runtime.random.bytes(16));
   }
 
+  leaderOf(groupId: RaftGroupId): string | undefined {
+    return this.#server.findDivision(groupId)?.leaderId;
+  }
+
   get nodeId(): string {
     return this.#server.id;
   }

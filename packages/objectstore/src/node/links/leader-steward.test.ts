@@ -4,7 +4,7 @@ import { type Division, NULL_LOGGER } from 'kontiki';
 import type { OwnGroup } from './groups.js';
 import type { Choice } from './leader-choice.js';
 import { LeaderSteward } from './leader-steward.js';
-import { SLOW, viewsOf } from './views.test-support.js';
+import { SLOW, SOUND, viewsOf } from './views.test-support.js';
 
 function setUp() {
   const clock = { ms: 0, nowMs: () => clock.ms, wallTimeMs: () => clock.ms };
@@ -51,4 +51,19 @@ test('a node whose links seem slow whenever it leads hands over less and less of
     member.currentTerm += 2;
   }
   assert.deepEqual(minutes, [0, 1, 3, 7, 15]);
+});
+
+test('a leader that has given way for lack of control ports does not campaign first', () => {
+  const { groupOf, steward } = setUp();
+  const { member, group } = groupOf('om', 'a');
+  const blind = { ...SOUND, silentMs: { control: 3000, omRaft: 0 } };
+  const isCutOff = (change: object, link = blind) => {
+    Object.assign(member, change);
+    steward.advise([group], viewsOf({ ab: link, ac: link }, { unheard: ['b', 'c'] }));
+    return member.advice?.isCutOff === true;
+  };
+  assert.deepEqual(
+    [isCutOff({}), isCutOff({ isLeader: false }), isCutOff({}, SOUND)],
+    [true, true, false],
+  );
 });

@@ -52,6 +52,9 @@ export class LeaderSteward {
         const { avoided } = choice;
         if (!this.#mayGuess(history, division.currentTerm)) choice = { avoided };
         else if (choice.reason !== 'slow') choice = { avoided, isCutOff: true, reason: 'cut-off' };
+      } else if (history.guess?.term === division.currentTerm && isBlind(group)) {
+        // It has just given way. If it won the election, it would have to stay for a whole pause.
+        choice = { avoided: choice.avoided, isCutOff: true };
       }
       if (division.isLeader && choice.reason !== undefined && history.term < division.currentTerm) {
         history.term = division.currentTerm;

@@ -4,6 +4,7 @@ import {
   RaftGroupId,
   type Runtime,
   StateMachineException,
+  type Timer,
 } from 'kontiki';
 import { loanOf, type MessagePool, unlessAborted } from 'kontiki/internal';
 import { StallWatch } from '../../common/stall-watch.js';
@@ -49,6 +50,8 @@ const WRITE_CHUNK_BYTES = 1024 * 1024;
 const CHUNK_WINDOW = 8;
 /** With so many streams in flight, the writer's link counts for more than a round trip. */
 const BUSY_STREAMS = 4;
+/** While a write waits, the writer asks the local datanode this often for the leader. */
+const FOLLOW_MS = 250;
 
 const closed = (): Error => new Error('its client is closed');
 
@@ -66,6 +69,9 @@ export class PipelineWriter {
   #streams = 0;
   /** This process's datanode has decided the latest request, which the client does not know. */
   #localLeaderId: string | undefined;
+  /** The leader that this process's datanode has named last. */
+  #namedLeaderId: string | undefined;
+  #following: Timer | undefined;
 
   constructor(options: PipelineWriterOptions) {
     this.#options = options;
@@ -92,6 +98,7 @@ export class PipelineWriter {
 
   close(): Promise<void> {
     this.stallWatch.cancel();
+    this.#following?.cancel();
     this.#isClosed = true;
     for (const end of this.#localWaits) end(closed());
     return this.client.close();
@@ -99,6 +106,7 @@ export class PipelineWriter {
 
   async #watched<Result>({ signal }: BlockStream, work: () => Promise<Result>): Promise<Result> {
     this.stallWatch.begin();
+    this.#followLeader();
     try {
       return await work();
     } catch (error) {
@@ -107,6 +115,26 @@ export class PipelineWriter {
     } finally {
       this.stallWatch.end();
     }
+  }
+
+  /**
+   * A former leader that cannot be reached sends no hint, and each attempt there takes a timeout.
+   * The local member of the pipeline learns of its successor at once.
+   */
+  #followLeader(): void {
+    const { pipeline, runtime, localWrites } = this.#options;
+    if (pipeline.members.length === 1 || this.#isClosed) return;
+    const leaderId = localWrites?.()?.leaderOf?.(this.#groupId);
+    if (leaderId !== undefined && leaderId !== this.#namedLeaderId) {
+      this.#namedLeaderId = leaderId;
+      this.client.followLeader(leaderId);
+    }
+    if (this.stallWatch.isIdle || this.#following !== undefined) return;
+    const again = (): void => {
+      this.#following = undefined;
+      this.#followLeader();
+    };
+    this.#following = runtime.timers.schedule(FOLLOW_MS, again, true);
   }
 
   /** Undefined if the block must go through Raft instead. */

@@ -22,6 +22,8 @@ export interface LocalStream {
 /** The datanode of this process, which is written to without a socket. */
 export interface WriteTarget {
   readonly nodeId: string;
+  /** The pipeline's leader, as far as its member of that pipeline knows. */
+  leaderOf?(groupId: RaftGroupId): string | undefined;
   /** Undefined, or a rejection, unless it leads the pipeline. */
   submit(groupId: RaftGroupId, message: Uint8Array): Promise<LocalReply> | undefined;
   /** Undefined unless it runs a member of the pipeline. `header` is a StreamInit. */
