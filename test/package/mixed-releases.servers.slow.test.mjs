@@ -1,5 +1,5 @@
 /**
- * A group of the library with members of the latest release, built from this repository's history.
+ * A group of the library with members of release 0.3.0, built from this repository's history.
  */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';

@@ -4,11 +4,12 @@
  */
 import { statfsSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
+import { blockBytesOf, spaceOf } from '../runtime/vfs/disk-space.js';
 
 const PATH_BYTES = 32 * 1024;
 const ANSWER_MS = 5000;
 /** The words of the shared memory. */
-const [WANTED, BEGUN, ENDED, PATH_LENGTH] = [0, 1, 2, 3];
+const [WANTED, BEGUN, ENDED, PATH_LENGTH, BLOCK_BYTES] = [0, 1, 2, 3, 4];
 
 /** `WANTED` is odd during a measurement. The thread copies it to `BEGUN`, and then to `ENDED`. */
 const PROGRAM = `
@@ -28,8 +29,7 @@ const PROGRAM = `
     const directory = Buffer.from(path.subarray(0, words[${PATH_LENGTH}])).toString();
     announce(${BEGUN}, wanted);
     while (Atomics.wait(words, ${WANTED}, wanted, 1) === 'timed-out') {
-      const { bavail, bsize } = statfsSync(directory);
-      least[0] = Math.min(least[0], bavail * bsize);
+      least[0] = Math.min(least[0], statfsSync(directory).bavail * words[${BLOCK_BYTES}]);
     }
     announce(${ENDED}, wanted);
   }`;
@@ -43,16 +43,13 @@ interface Shared {
 /** One thread serves all databases of the process. */
 let thread: Shared | undefined;
 
-function freeBytesAt(directory: string): number {
-  const { bavail, bsize } = statfsSync(directory);
-  return bavail * bsize;
-}
+const freeBytesAt = (directory: string): number => spaceOf(statfsSync(directory)).availableBytes;
 
 /** Starts the thread, so that `sampleSpace` need not wait for it. */
 export function prepareSampler(): Shared {
   if (thread !== undefined) return thread;
   const shared = {
-    words: new Int32Array(new SharedArrayBuffer(4 * Int32Array.BYTES_PER_ELEMENT)),
+    words: new Int32Array(new SharedArrayBuffer(5 * Int32Array.BYTES_PER_ELEMENT)),
     least: new Float64Array(new SharedArrayBuffer(Float64Array.BYTES_PER_ELEMENT)),
     path: new Uint8Array(new SharedArrayBuffer(PATH_BYTES)),
   };
@@ -76,6 +73,7 @@ export function sampleSpace(
   const encoded = Buffer.from(directory);
   path.set(encoded);
   words[PATH_LENGTH] = encoded.length;
+  words[BLOCK_BYTES] = blockBytesOf(statfsSync(directory));
   least[0] = beforeBytes;
   const [begun = 0, ended = 0] = [words[BEGUN], words[ENDED]];
   const signal = (answer: number, old: number): void => {

@@ -150,6 +150,7 @@ class Caller {
   ): Promise<RaftClientReply> {
     const first = member ?? (isStale ? this.#raft.leaderId : undefined);
     const query = { name, message, signal: call.signal, member: first, isStale };
+    let refusals = 0;
     for (let reply = await this.#queries.send(query); ; ) {
       if (!needsMigration(reply.message)) return reply;
       const { version, codec } = this.#program;
@@ -161,7 +162,8 @@ class Caller {
       if (!isRefused) decodeReply(this.#program, (await migrating).message);
       reply = await this.#queries.send({ ...query, member: undefined });
       // A leader that has postponed the migration lets the old version run the queries that it has.
-      if (isRefused && needsMigration(reply.message)) throw migrated.reason;
+      // The postponement may have ended just before this query, so one refusal proves nothing.
+      if (isRefused && needsMigration(reply.message) && refusals++ > 0) throw migrated.reason;
       // A follower may know of an upgrade before the leader does.
       if (needsMigration(reply.message)) await this.#queries.pause();
     }

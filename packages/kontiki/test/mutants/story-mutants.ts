@@ -345,6 +345,22 @@ export const STORY_MUTANTS: readonly Mutant[] = [
     to: 'all',
   },
   {
+    title: 'let a majority of a newer version outvote the leader',
+    consequence: 'a rollout loses acknowledged writes',
+    story: 'newerMajority',
+    source: 'server/reports/verdict.ts',
+    from: 'isNewer && memberId === leaderId',
+    to: 'false',
+  },
+  {
+    title: 'answer a read before its outcomes are compared',
+    consequence: 'a client reads a state that differs',
+    story: 'differingOutcomes',
+    source: 'server/read/read-requests.ts',
+    from: 'const isCompared = index <= this.#hooks.readableIndex();',
+    to: 'const isCompared = true;',
+  },
+  {
     title: 'run a call only with the version of its client',
     consequence: 'calls fail during a rolling deploy',
     story: 'upgrades',

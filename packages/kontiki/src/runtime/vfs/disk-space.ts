@@ -36,7 +36,7 @@ const WITH_LARGE_BLOCKS = new Set([0x6969, 0x2fc1_2fc1, 0x00c3_6400, 0x4750_4653
  * But virtiofs, which shares folders with virtual machines, prefers 1 MiB and counts in 4 KiB.
  * Where that cannot be told, too little space is the safer error.
  */
-function blockBytesOf({ type, bsize, frsize = 0 }: FileSystemStats): number {
+export function blockBytesOf({ type, bsize, frsize = 0 }: FileSystemStats): number {
   if (frsize > 0) return frsize;
   return bsize < DOUBTFUL_BLOCK_BYTES || WITH_LARGE_BLOCKS.has(type) ? bsize : USUAL_BLOCK_BYTES;
 }

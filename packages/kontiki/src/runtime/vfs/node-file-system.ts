@@ -246,8 +246,9 @@ class NodeFileSystem implements VirtualFileSystem {
     if (process.platform !== 'win32') await this.#directories.sync(path);
   }
 
-  async freeBytes(path: string): Promise<number> {
-    return (await readDiskSpace(path)).freeBytes;
+  async freeBytes(path: string, countsReserved = false): Promise<number> {
+    const { freeBytes, availableBytes } = await readDiskSpace(path);
+    return countsReserved ? freeBytes : availableBytes;
   }
 
   tryLock(path: string, content: string): Promise<FileLock | undefined> {

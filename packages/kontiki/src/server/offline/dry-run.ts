@@ -92,8 +92,8 @@ export class DryRunFileSystem implements VirtualFileSystem {
 
   async syncDirectory(_path: string): Promise<void> {}
 
-  freeBytes(path: string): Promise<number> {
-    return this.#fs.freeBytes(path);
+  freeBytes(path: string, countsReserved?: boolean): Promise<number> {
+    return this.#fs.freeBytes(path, countsReserved);
   }
 
   async tryLock(_path: string, _content: string): Promise<FileLock> {

@@ -42,6 +42,8 @@ function isRefused(error: unknown): boolean {
  * silence ends when a majority has applied the migration, or when the leader's process is gone.
  */
 export class AnnouncedSilence {
+  /** On the leader: when the silence began, or the first of those that have followed each other. */
+  beganAtMs = 0;
   readonly #deps: AnnouncedSilenceDependencies;
   #term = -1;
   #serial = 0;
@@ -74,6 +76,7 @@ export class AnnouncedSilence {
     const serial = this.serial + (this.serial % 2) + 1;
     // The followers may still be blocked by the work of the silence that this one continues.
     const wasOn = this.#isOn;
+    if (!this.excusesPause) this.beganAtMs = this.#deps.nowMs();
     if (engine.role === RaftPeerRole.LEADER) this.#set(serial);
     return (awaitsFollowers) => {
       if (this.#term !== term || this.#serial !== serial) return;

@@ -11,7 +11,7 @@ import {
   type OutcomeDifference,
 } from '../../protocol/member-report.js';
 import type { VirtualFileSystem } from '../../runtime/index.js';
-import type { StateMachine } from '../../statemachine/types.js';
+import type { CodeInfo, StateMachine } from '../../statemachine/types.js';
 import { writeMemberReports } from '../../storage/meta/member-reports-file.js';
 import type { RaftStorage } from '../../storage/types.js';
 import { CodeTable } from './code-table.js';
@@ -27,6 +27,10 @@ export interface KnownMembersDependencies {
   readonly storage: Pick<RaftStorage, 'currentDirectory'>;
   readonly engine: Pick<RaftEngine, 'configuration'>;
 }
+
+/** Of a typed state machine, by its label. NaN for other code. */
+const versionOf = (code: CodeInfo | undefined): number =>
+  Number(/^version (\d+)/.exec(code?.label ?? '')?.[1]);
 
 /** What this member knows of the code and the state of all members. It survives a restart. */
 export class KnownMembers {
@@ -121,7 +125,12 @@ export class KnownMembers {
     const before = this.#findings;
     const members = this.#memberIds;
     const ofMembers = votes.votes.filter(({ memberId }) => members.includes(memberId));
-    const findings = findingsOf({ ...votes, votes: ofMembers }, this.#voterIds, before);
+    const { selfId: leaderId, stateMachine } = this.#deps;
+    const newerIds = [...this.codes.peers]
+      .filter(([, code]) => versionOf(code) > versionOf(stateMachine.codeInfo))
+      .map(([id]) => id);
+    const versions = { leaderId, newerIds };
+    const findings = findingsOf({ ...votes, votes: ofMembers }, this.#voterIds, before, versions);
     if (JSON.stringify(findings) !== JSON.stringify(before)) this.#decide(votes.index, findings);
   }
 

@@ -126,12 +126,13 @@ export class MemberReports {
   spaceOfPeers(): ReturnType<NonNullable<StateMachineServer['spaceOfPeers']>> {
     const heard = this.#leading?.heard;
     const newestMs = Math.max(...[...(heard?.values() ?? [])].map(({ atMs }) => atMs));
+    const blockedSinceMs = this.silence.excusesPause ? this.silence.beganAtMs : newestMs;
     return allPeers(this.#deps.engine.configuration).flatMap(({ id }) => {
       const { report, atMs = 0 } = heard?.get(id) ?? {};
       const { isShortOfSpace: isShort = false, room } = report ?? {};
       const isRecent = this.#deps.nowMs() - atMs < (isShort ? SHORT_REPORT_MS : SPACE_REPORT_MS);
       // A member that is silent while another one reports has stopped, unless work blocks it.
-      const hasStopped = newestMs - atMs >= SHORT_REPORT_MS && !this.silence.excusesPause;
+      const hasStopped = Math.min(newestMs, blockedSinceMs) - atMs >= SHORT_REPORT_MS;
       if (room === undefined || !isRecent || hasStopped) return [];
       return { id, isShort, roomBytes: room.bytes, roomIndex: room.index };
     });

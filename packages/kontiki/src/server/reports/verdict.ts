@@ -49,23 +49,35 @@ export interface OutcomeVotes {
   readonly isLate: boolean;
 }
 
+/** The leader, and the members that run a later version of the state machine than it does. */
+export interface Versions {
+  readonly leaderId: RaftPeerId;
+  readonly newerIds: readonly RaftPeerId[];
+}
+
 type Findings = Differences & Pick<DigestVerdict, 'outcomes'>;
 
 /**
  * Compares the outcomes of one entry. A member that is outvoted already has no vote, so that two
  * members with the same wrong code cannot outvote the one that has the acknowledged writes. An
  * equal outcome says nothing about the rest of a state, so it ends only a dispute about this entry.
+ *
+ * A new version must give the commands of the old one their former outcomes. So a majority that
+ * only has newer members loses against the leader, whose outcomes clients have been told.
  */
 export function findingsOf(
   { index, votes: all, isLate }: OutcomeVotes,
   voters: readonly RaftPeerId[],
   before: Findings,
+  { leaderId, newerIds }: Versions,
 ): Findings {
   const votes = all.filter(({ memberId }) => !before.outvoted.includes(memberId));
   const counted = votes.filter(({ memberId }) => voters.includes(memberId));
-  const majority = counted.find(
+  const most = counted.filter(
     ({ hash }) => counted.filter((other) => other.hash === hash).length > voters.length / 2,
   );
+  const isNewer = most.length > 0 && most.every(({ memberId }) => newerIds.includes(memberId));
+  const majority = votes.find(({ memberId }) => isNewer && memberId === leaderId) ?? most[0];
   const isDisputed =
     (isLate || counted.length === voters.length) && new Set(votes.map(({ hash }) => hash)).size > 1;
   if (majority === undefined && !isDisputed) return before;

@@ -304,7 +304,8 @@ export class StorageRoot implements RaftStorage {
 
   async #checkSpace(): Promise<void> {
     const { rootDirectory, freeSpaceMinBytes } = this.#options;
-    if ((await this.#fs.freeBytes(rootDirectory)) >= freeSpaceMinBytes) return;
+    // The setting means what it does in Ratis (spec: storage 1.1).
+    if ((await this.#fs.freeBytes(rootDirectory, true)) >= freeSpaceMinBytes) return;
     throw new NoSpaceError(
       `less than ${freeSpaceMinBytes} bytes are free at ${rootDirectory}: free space, ` +
         'or lower raft.server.storage.free-space.min',

@@ -159,3 +159,15 @@ test('a retry cache of an unknown version is refused before it is put in place',
   await incoming.abandon();
   assert.deepEqual(await readdir(join(incoming.directory, '..')), []);
 });
+
+test('a file that would fill the disk is refused before its first byte', async (t) => {
+  const MIB = 2 ** 20;
+  const fs = nodeFileSystem();
+  fs.freeBytes = async () => 116 * MIB;
+  const incoming = await incomingIn(t, fs);
+  const first = (totalSizeBytes) => ({ ...fileChunk('sm/a', 0, bytes('a')), totalSizeBytes });
+  await assert.rejects(incoming.write(first(100 * MIB + 1)), { code: 'KONTIKI_NO_SPACE' });
+  assert.deepEqual(await readdir(incoming.directory), []);
+  await incoming.write(first(100 * MIB));
+  await incoming.abandon();
+});

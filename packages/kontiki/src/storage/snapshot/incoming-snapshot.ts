@@ -3,7 +3,7 @@ import type { Logger } from '../../common/logger.js';
 import type { FileChunk } from '../../protocol/server-messages.js';
 import type { VirtualFile, VirtualFileSystem } from '../../runtime/vfs/types.js';
 import { replaceFile } from '../atomic-file.js';
-import { SnapshotTransferError } from '../errors.js';
+import { NoSpaceError, SnapshotTransferError } from '../errors.js';
 import { join } from '../paths.js';
 import { checkRetryCacheVersion } from './retry-cache-files.js';
 
@@ -18,6 +18,9 @@ const DIGEST_BYTES = 16;
  * be faster than the disk, so no chunk should wait for the fsync of a whole large file.
  */
 const SYNC_BYTES = 64 * 1024 * 1024;
+/** A file of at least this size is refused unless it leaves as much free, up to `SPARE_BYTES`. */
+const CHECKED_BYTES = 1024 * 1024;
+const SPARE_BYTES = 16 * 1024 * 1024;
 
 interface OpenFile {
   readonly name: string;
@@ -39,8 +42,8 @@ export interface IncomingOptions {
 
 /**
  * Receives the files of a snapshot chunk by chunk, one file after another (spec: storage 11). Every
- * method rejects with SnapshotTransferError on a protocol violation, or with the file system's
- * error; either ends the transfer.
+ * method rejects with SnapshotTransferError on a protocol violation, or with NoSpaceError or the
+ * file system's error; each ends the transfer.
  */
 export class IncomingSnapshot {
   readonly directory: string;
@@ -121,10 +124,23 @@ export class IncomingSnapshot {
       await open.file.close();
     }
     this.#open = undefined;
+    await this.#requireSpace(chunk);
     const file = await this.#options.fs.open(await this.#pathFor(chunk.filename), 'w');
     const hash = createHash('md5');
     this.#open = { name: chunk.filename, file, hash, sizeBytes: 0, syncedBytes: 0 };
     return this.#open;
+  }
+
+  /** A file that filled the disk would stop this server at the next write to its log. */
+  async #requireSpace({ filename, totalSizeBytes }: FileChunk): Promise<void> {
+    if (totalSizeBytes < CHECKED_BYTES) return;
+    const neededBytes = totalSizeBytes + Math.min(SPARE_BYTES, totalSizeBytes);
+    const freeBytes = await this.#options.fs.freeBytes(this.directory);
+    if (freeBytes >= neededBytes) return;
+    throw new NoSpaceError(
+      `${filename} of the leader's snapshot needs ${neededBytes} bytes of free space beside the ` +
+        `present state, and ${freeBytes} are free: enlarge the volume`,
+    );
   }
 
   /** Returns the path for a file, creating its directory. */

@@ -7,8 +7,8 @@ import { filesOf, SHORT_LOG, type Stage } from './stage.js';
 /** A follower learns of a difference with a heartbeat, and the leader with the next ones. */
 const FOUND_MS = 4000;
 
-const ledgerWith = (loses: (index: number) => boolean) =>
-  defineStateMachine({
+function ledgerWith(loses: (index: number) => boolean, isNewer = false) {
+  const spec = {
     initial: () => ({ count: 0, lost: 0 }),
     commands: {
       add(state, _: undefined, { index }) {
@@ -17,7 +17,10 @@ const ledgerWith = (loses: (index: number) => boolean) =>
       },
     },
     queries: { state: (state) => state },
-  });
+  };
+  const previous = defineStateMachine(spec);
+  return isNewer ? defineStateMachine({ ...spec, version: 2, previous }) : previous;
+}
 const ledger = ledgerWith(() => false);
 
 const stateOf = ({ division }: SimMember) =>
@@ -43,7 +46,9 @@ async function startLedgers(stage: Stage) {
     fault.firstIndex ??= index;
     return true;
   };
-  const create = (id, context) => ledgerWith((index) => loses(id, index)).create(context);
+  const upgraded = new Set<string>();
+  const create = (id, context) =>
+    ledgerWith((index) => loses(id, index), upgraded.has(id)).create(context);
   // With a lease, a read causes no heartbeat that would bring a follower the outcomes.
   const options = {
     ...SHORT_LOG,
@@ -66,7 +71,7 @@ async function startLedgers(stage: Stage) {
     await stage.until('progress', 'a write', 30_000, () => 'firstIndex' in fault);
     return faulty.get(id)!.firstIndex!;
   };
-  return { faulty, written, stop, spoil };
+  return { faulty, upgraded, written, stop, spoil };
 }
 
 async function restart(stage: Stage, member: SimMember): Promise<void> {
@@ -133,6 +138,38 @@ export async function differingOutcomes(stage: Stage): Promise<void> {
   await stage.until('safe replacement', 'all are ready', 30_000, () =>
     stage.members.every(isReady),
   );
+  await stop();
+  await stage.rest();
+  const counts = stage.members.map((member) => stateOf(member).count);
+  check(
+    counts.every((count) => count === written.count),
+    'safe replacement',
+    () => `${written.count} writes have left ${counts}`,
+  );
+}
+
+/** The wrong release shows its fault only while the second member is down for its upgrade. */
+export async function newerMajority(stage: Stage): Promise<void> {
+  const { faulty, upgraded, written, stop, spoil } = await startLedgers(stage);
+  const leader = await stage.whenLed();
+  const [first, second] = stage.random.shuffle(stage.othersThan(leader));
+  upgraded.add(first!.id).add(second!.id);
+  await restart(stage, first!);
+  await stage.sleep(FOUND_MS);
+  second!.losePower();
+  faulty.set(second!.id, { fromIndex: await spoil(first!) });
+  await stage.sleep(2 * FOUND_MS);
+  second!.start();
+  await stage.sleep(30_000);
+  const ready = stage.members.filter(isReady).map(({ id }) => id);
+  check(`${ready}` === leader.id, 'a differing member withdraws', () => `[${ready}] are ready`);
+  // The rollback brings both members back, with every acknowledged write.
+  faulty.clear();
+  upgraded.clear();
+  for (const member of [first!, second!]) {
+    await restart(stage, member);
+    await stage.until('safe replacement', `${member.id} is ready`, 60_000, () => isReady(member));
+  }
   await stop();
   await stage.rest();
   const counts = stage.members.map((member) => stateOf(member).count);

@@ -8,7 +8,7 @@ import { REAL_WORLD } from '#src/testing/sim/real-world.js';
 import { boundedLog, catchUp, shortAbsence, slowNewcomer } from './catch-up.js';
 import { crashes, flippedBit, foreignDatabase } from './crashes.js';
 import { digests, outvotedLeader, storeDigests } from './digests.js';
-import { differingOutcomes, ignoredOutcomes } from './outcomes.js';
+import { differingOutcomes, ignoredOutcomes, newerMajority } from './outcomes.js';
 import { slowCalls } from './slow-calls.js';
 import { Stage } from './stage.js';
 import { hungLeader, idleFollowers, slowEverywhere } from './stalls.js';
@@ -32,6 +32,7 @@ const STORIES = {
   foreignDatabase,
   differingOutcomes,
   ignoredOutcomes,
+  newerMajority,
   slowCalls,
 };
 
