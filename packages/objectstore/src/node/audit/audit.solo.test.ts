@@ -89,7 +89,9 @@ async function recordOf(action, name = '') {
 }
 
 const namesFor = async (query) =>
-  (await client.admin.searchAudit({ bucket: 'files', ...query })).records.map(({ api }) => api.name);
+  (await client.admin.searchAudit({ bucket: 'files', ...query })).records.map(
+    ({ api }) => api.name,
+  );
 
 async function logIn(id, secret) {
   const headers = { 'content-type': 'application/json' };

@@ -13,7 +13,7 @@ test('the daily read-back is a hundredth, within 10 GiB and half an hour of the 
   );
 });
 
-test('a base is due when the changes outweigh the last one, or a reader could not merge them', () => {
+test('a base is due when the changes outweigh the last one, or are too many to merge', () => {
   const settings = { keepMs: 86_400_000 };
   const isDue = (rows, laterRows) =>
     isBaseDue({ settings, base: { rows, laterRows, laterPoints: 1, startedMs: 0 } }, 0);

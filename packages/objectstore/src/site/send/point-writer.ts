@@ -151,7 +151,8 @@ export class PointWriter {
       if (deps.runtime.clock.nowMs() - startedMs < PINNED_MS) break;
     }
     if (await this.#writePinned(LAST_PINNED_MS)) return;
-    const problem = 'clients write faster than the target takes their data, so no point is complete';
+    const problem =
+      'clients write faster than the target takes their data, so no point is complete';
     throw withNextStep('Unavailable', problem, 'Raise --rate, or leave buckets out with --except');
   }
 

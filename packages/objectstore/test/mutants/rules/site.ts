@@ -91,10 +91,7 @@ const TESTED: readonly (readonly [Row, story: string])[] = [
     ],
     'a slow target',
   ],
-  [
-    ['site, true: a missing pack is not noticed', AUDIT, 'isDrawn || !sizes.has(id)', 'isDrawn'],
-    'a lost pack',
-  ],
+  [['site, true: a missing pack is not noticed', AUDIT, '!sizes.has(id)', 'false'], 'a lost pack'],
   [
     [
       'site, true: a base relies on a missing pack',
@@ -104,7 +101,7 @@ const TESTED: readonly (readonly [Row, story: string])[] = [
     ],
     'a lost pack',
   ],
-  [['site, true: no file is read back', AUDIT, 'SAMPLED_SHARE * 2 ** 32', '0'], 'has rotted'],
+  [['site, true: no file is read back', AUDIT, 'share * 2 ** 32', '0'], 'has rotted'],
   [
     ['site, harmless: the notes have no limit', GUARD, 'total - covered > limit', 'false'],
     'a target that hangs',
