@@ -44,7 +44,7 @@ export async function startDatanode(context: DatanodeContext): Promise<DatanodeR
   const settings = settingsOf(context.settings);
   return Datanode.start(context, settings);
 }
-export { listBackups } from './disk/backup-names.js';
+export { LATER, listBackups } from './disk/backup-names.js';
 export { reconcileIndex } from './start/index-restore.js';
 export { INDEX_FORMAT, INDEX_ID, INDEX_RESIDENT } from './storage/rows.js';
 export type { ChecksumPlatform } from './threads/checksum-jobs.js';

@@ -8,6 +8,8 @@ interface Inode {
   durable: Buffer;
 }
 
+const readError = () => Object.assign(new Error('EIO: i/o error, read'), { code: 'EIO' });
+
 /**
  * The machine's file system, which also tracks what a power failure would leave: the names that a
  * directory's fsync covered, each with the content at its file's last fsync.
@@ -31,6 +33,10 @@ export class LossyFileSystem {
     };
     const tracked: Partial<StoreFileSystem> = {
       open: async (path, flags) => this.#track(await real.open(path, flags), path),
+      readFile: async (path) => {
+        if (this.badSectors.has(path)) throw readError();
+        return await real.readFile(path);
+      },
       // It tracks files by their paths.
       pin: async (path) => ({ ...(await real.pin(path)), fs: this.fs }),
       rename: async (from, to) => {
@@ -106,7 +112,7 @@ export class LossyFileSystem {
       read: async (buffer, position) => {
         const bad = this.badSectors.get(path) ?? -1;
         if (bad < position || bad >= position + buffer.length) return file.read(buffer, position);
-        throw Object.assign(new Error('EIO: i/o error, read'), { code: 'EIO' });
+        throw readError();
       },
       datasync: sync,
       sync,

@@ -62,8 +62,8 @@ test('repeatable changes wait for a checkpoint, and only others hold up `secure`
   assert.equal(flushes, 3);
   // The metadata is down to one copy.
   repeatable();
+  assert.equal(await after(5000), 3);
   checkpointMs = undefined;
-  repeatable();
   assert.equal(await after(1000), 4);
   await database.close();
 });

@@ -82,7 +82,7 @@ export class Database {
   #flushCount = 0;
   #flushing: Promise<void> = Promise.resolve();
   #nextFlush: Promise<void> | undefined;
-  #due: { readonly timer: Timer; readonly delayMs: number } | undefined;
+  #due: Timer | undefined;
   /** Whether a startup could make all changes in `#unflushed` again. */
   #isRepeatable = true;
   #failure: Error | undefined;
@@ -229,7 +229,7 @@ export class Database {
       this.#isOpen = false;
       this.#failure ??= new DatabaseError('Closed', `${this.#options.directory} is closed`);
       this.#options.stamps?.raiseAll();
-      this.#due?.timer.cancel();
+      this.#due?.cancel();
       // `onFailure` has reported a flush that fails.
       await this.#flushing.catch(() => undefined);
       await this.#source.flushed.close();
@@ -270,23 +270,26 @@ export class Database {
     }
     this.#setLatest(layers, sequence + 1);
     this.#isRepeatable &&= isRepeatable;
-    const checkpointMs = isRepeatable ? this.#options.storage.engine.checkpointMs?.() : undefined;
     if (this.#unflushed.latest.size >= FLUSH_CHANGES) this.#flushInBackground();
-    else this.#flushWithin(checkpointMs ?? FLUSH_DELAY_MS);
+    else if (this.#due === undefined) this.#flushLater(0);
   }
 
   /** A failure has reached `onFailure` by the time the promise rejects. */
   readonly #flushInBackground = (): void => void this.flush().catch(() => undefined);
 
-  #flushWithin(delayMs: number): void {
-    if (this.#due !== undefined && this.#due.delayMs <= delayMs) return;
-    this.#due?.timer.cancel();
-    const timer = this.#options.runtime.timers.schedule(delayMs, this.#flushInBackground, true);
-    this.#due = { timer, delayMs };
+  /** It asks again each second whether the changes may wait, since a copy can fail at any time. */
+  #flushLater(waitedMs: number): void {
+    const { runtime, storage } = this.#options;
+    const onDue = (): void => {
+      const mostMs = this.#isRepeatable ? storage.engine.checkpointMs?.() : undefined;
+      if (waitedMs + FLUSH_DELAY_MS < (mostMs ?? 0)) this.#flushLater(waitedMs + FLUSH_DELAY_MS);
+      else this.#flushInBackground();
+    };
+    this.#due = runtime.timers.schedule(FLUSH_DELAY_MS, onDue, true);
   }
 
   async #flush(): Promise<void> {
-    this.#due?.timer.cancel();
+    this.#due?.cancel();
     this.#due = undefined;
     if (this.#failure !== undefined) throw this.#failure;
     if (this.#unflushed.latest.size === 0) return;

@@ -10,7 +10,7 @@ import type { ClusterClient } from '../client/cluster-client.js';
 import { DEFAULT_USER, ObjectStore } from '../client/object-store.js';
 import { transferSettingsOf } from '../client/settings.js';
 import { logEvent } from '../common/log-events.js';
-import { StoreError } from '../model/errors.js';
+import { messageOf, StoreError } from '../model/errors.js';
 import type { RoleName } from '../rpc/api/node-api.js';
 import { checkDisksHoldPolicy } from './config/first-policy.js';
 import { checkListeners } from './config/listeners.js';
@@ -24,6 +24,7 @@ import { namesOf } from './health/node-names.js';
 import { NodeCore } from './node-core.js';
 import { machinePlatform, type Platform } from './platform.js';
 import { followingMoves } from './recovery/moves.js';
+import { keepLaterBackups } from './recovery/own-backups.js';
 import { isForDamage, repairDatabases, type SelfRepairContext } from './recovery/self-repair.js';
 import { Resources } from './resources.js';
 import { checkRoleOptions, datanodeSettingsOf } from './roles.js';
@@ -246,6 +247,7 @@ async function start(
   const accessKey = await setUpContent(setUp, store, options);
   await prepareStore?.(client.om);
   await core.learnLevel();
+  await compareBackups(core, { client, node: record, signal }, logger);
   const { frontEnds, web } = early ?? (await listen());
   const shortage = platform.fileSystem.fileThreads?.shortage;
   if (shortage !== undefined) logger.log('warn', shortage);
@@ -285,6 +287,20 @@ async function repairOrThrow(
   damage: unknown,
 ): Promise<void> {
   if (!(await repairDatabases({ ...context, disks: context.options.disks ?? [] }))) throw damage;
+}
+
+/** A backup that cannot be read must not keep the node from starting. */
+async function compareBackups(
+  { roles: { om, datanode } }: NodeCore,
+  member: Omit<Parameters<typeof keepLaterBackups>[0], 'backups'>,
+  logger: NodeLog,
+): Promise<void> {
+  if (om === undefined || datanode === undefined) return;
+  await keepLaterBackups({ ...member, backups: datanode.backups }).catch((error) => {
+    member.signal.throwIfAborted();
+    const what = 'the metadata cannot be compared with its last backup';
+    logger.log('warn', `${what}: ${messageOf(error)}. The next round of backups tries again`);
+  });
 }
 
 function readinessOf(life: NodeLife, core: NodeCore): () => Promise<void> {

@@ -12,7 +12,7 @@ export interface StoredBackup {
   readonly cluster: string;
 }
 
-const NAME = /^(\d+)-(metadata|index)-([\da-f]{8})\.backup$/;
+const NAME = /^(\d+)-(metadata|index)-([\da-f]{8})\.backup(.*)$/;
 
 export const backupFolderOf = (disk: string): string => `${disk}/backups`;
 
@@ -20,16 +20,20 @@ export function backupNameOf(number: number, kind: BackupKind, clusterId: string
   return `${`${number}`.padStart(6, '0')}-${kind}-${clusterId.slice(0, 8)}.backup`;
 }
 
-/** The newest first. */
+/** A backup that has come further than the metadata leaves the rotation by this suffix. */
+export const LATER = '.later';
+
+/** The newest first. With a suffix, only those whose names have it. */
 export async function listBackups(
   fs: VirtualFileSystem,
   disks: readonly string[],
+  suffix = '',
 ): Promise<StoredBackup[]> {
   const found: StoredBackup[] = [];
   for (const folder of disks.map(backupFolderOf)) {
     for (const name of await namesIn(fs, folder)) {
-      const [, number, kind, cluster] = NAME.exec(name) ?? [];
-      if (cluster === undefined) continue;
+      const [, number, kind, cluster, rest] = NAME.exec(name) ?? [];
+      if (cluster === undefined || rest !== suffix) continue;
       const path = `${folder}/${name}`;
       found.push({ path, number: Number(number), kind: kind as BackupKind, cluster });
     }

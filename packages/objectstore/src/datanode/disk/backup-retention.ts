@@ -4,7 +4,7 @@ import { readBackupHeader } from '../../db/checkpoint.js';
 import { isStoreError, messageOf } from '../../model/errors.js';
 import type { ScmClient } from '../../rpc/api/scm-api.js';
 import type { Environment } from '../environment.js';
-import type { StoredBackup } from './backup-names.js';
+import { LATER, type StoredBackup } from './backup-names.js';
 
 /** Of each kind a node keeps the latest few backups, each on a few of its disks. */
 const KEPT_BACKUPS = 3;
@@ -30,27 +30,30 @@ export class BackupRetention {
   /**
    * Takes the backups that have come further than the OM out of the rotation, and returns the
    * others. The metadata was then put back from an older copy, and only those backups have the
-   * later keys (spec: O-30d).
+   * later keys. The block indexes that were backed up after them have those keys' blocks, and are
+   * kept too (spec: O-30d). `backups` begins with the newest.
    */
   async withoutLater(backups: StoredBackup[], appliedIndex: number): Promise<StoredBackup[]> {
     const { fs, logger } = this.#deps.environment;
-    const left: StoredBackup[] = [];
-    for (const backup of backups) {
-      const { path } = backup;
+    const later: StoredBackup[] = [];
+    for (const backup of backups.filter(({ kind }) => kind === 'metadata')) {
       // The scrub reports a header that cannot be read.
-      const header = await readBackupHeader(fs, path).catch(() => undefined);
-      if ((header?.appliedIndex ?? -1) <= appliedIndex) {
-        left.push(backup);
-        continue;
-      }
-      await fs.rename(path, `${path}.later`);
+      const header = await readBackupHeader(fs, backup.path).catch(() => undefined);
+      if ((header?.appliedIndex ?? -1) > appliedIndex) later.push(backup);
+    }
+    const firstNumber = later.at(-1)?.number ?? Number.POSITIVE_INFINITY;
+    const indexes = backups.filter(({ kind, number }) => kind === 'index' && number > firstNumber);
+    // The indexes go first, because after a crash only the metadata shows that they are later.
+    for (const { path, kind } of [...indexes, ...later]) {
+      await fs.rename(path, path + LATER);
       await fs.syncDirectory(dirname(path));
-      const what = `the metadata is older than its backup, which is kept as ${path}.later`;
+      if (kind === 'index') continue;
+      const what = `the metadata is older than its backup, which is kept as ${path}${LATER}`;
       const next =
         'If keys are missing, name it with `restore --from`. Otherwise you may delete it';
       logger.log('error', `${what}. ${next}`);
     }
-    return left;
+    return backups.filter((one) => !later.includes(one) && !indexes.includes(one));
   }
 
   /** Ask once the backup with this number has its name. `earlier` begins with the newest. */

@@ -19,7 +19,13 @@ import type {
   OwnDatabase,
 } from '../../rpc/role.js';
 import type { Environment } from '../environment.js';
-import { backupFolderOf, backupNameOf, listBackups, type StoredBackup } from './backup-names.js';
+import {
+  backupFolderOf,
+  backupNameOf,
+  LATER,
+  listBackups,
+  type StoredBackup,
+} from './backup-names.js';
 import { BackupRetention } from './backup-retention.js';
 import { BackupScrub } from './backup-scrub.js';
 import { type Sources, writeCheckpoint } from './checkpoint-writer.js';
@@ -140,13 +146,19 @@ export class DiskBackups implements BackupStorage {
     const [latest] = (await this.#list()).filter((one) => this.#isOwn(one, 'metadata'));
     if (latest === undefined) return undefined;
     const { fs } = this.#deps.environment;
-    const { createdMs, keyGeneration, copiedFrom } = await readBackupHeader(fs, latest.path);
+    const header = await readBackupHeader(fs, latest.path);
+    const { createdMs, keyGeneration, copiedFrom, appliedIndex } = header;
     const last = this.#last.get('metadata');
     return {
       createdMs: last && latest.path.endsWith(last.name) ? last.currentMs : createdMs,
       keyGeneration,
+      appliedIndex,
       mayShareFiles: copiedFrom === undefined && (await isCheckpoint(fs, latest.path)),
     };
+  }
+
+  async keepLater(appliedIndex: number): Promise<void> {
+    await this.#order.run(async () => this.#withoutLater(await this.#list(), appliedIndex));
   }
 
   /** Scrubs follow the calendar. By uptime, a node that restarts often would never run one. */
@@ -176,10 +188,15 @@ export class DiskBackups implements BackupStorage {
     });
   }
 
-  #list(): Promise<StoredBackup[]> {
+  #list(suffix?: string): Promise<StoredBackup[]> {
     const { environment, disks } = this.#deps;
     const paths = disks.working.map(({ path }) => path);
-    return listBackups(environment.fs, paths);
+    return listBackups(environment.fs, paths, suffix);
+  }
+
+  #withoutLater(all: readonly StoredBackup[], appliedIndex: number): Promise<StoredBackup[]> {
+    const own = all.filter((one) => this.#isOwn(one, one.kind));
+    return this.#retention.withoutLater(own, appliedIndex);
   }
 
   #isOwn({ kind, cluster }: StoredBackup, wanted: BackupKind): boolean {
@@ -251,8 +268,8 @@ export class DiskBackups implements BackupStorage {
     const state: unknown[] = [JSON.stringify({ ...header, createdMs: 0 })];
     for (const database of own) state.push(await database.settle());
     const { appliedIndex } = own[0] ?? {};
-    const found = all.filter((one) => this.#isOwn(one, kind));
-    const earlier = await this.#retention.withoutLater(found, appliedIndex ?? Infinity);
+    const found = appliedIndex === undefined ? all : await this.#withoutLater(all, appliedIndex);
+    const earlier = found.filter((one) => this.#isOwn(one, kind));
     // A disk with the last backup needs only the changes. The next best has no live metadata.
     const preferenceFor = (disk: Disk): number =>
       backupsOn(disk, earlier)[0]?.number ?? (hasMetadata?.(disk.path) ? -1 : 0);
@@ -269,7 +286,8 @@ export class DiskBackups implements BackupStorage {
       return;
     }
 
-    const number = (all[0]?.number ?? 0) + 1;
+    const [kept] = await this.#list(LATER);
+    const number = Math.max(all[0]?.number ?? 0, kept?.number ?? 0) + 1;
     const name = backupNameOf(number, kind, clusterId);
     const sources =
       level >= CHECKPOINT_LEVEL ? await this.#takeCheckpoints(own, targets, earlier) : undefined;

@@ -169,6 +169,22 @@ for (const end of ['crash', 'stop']) {
   });
 }
 
+test('a bad sector costs only the piece in it, and no file is removed', async (t) => {
+  await using one = await opened(t);
+  const { node, set } = one;
+  await one.crashAfter(() => one.write([100 * KIB, 100 * KIB, MIB]));
+  const pack = `${one.folderOf(0)}/1.pack`;
+  node.lossy.badSectors.set(pack, statSync(pack).size - 10 * KIB);
+  node.lossy.badSectors.set(`${one.folderOf(1)}/4.block`, 100 * KIB);
+  await node.start();
+  deepEqual(one.counts(), [3, 3, 4]);
+  const marks = set.indexes.map((index) => set.reportOf(index).isCorrupt);
+  deepEqual(marks, [true, true, undefined]);
+  for (const block of one.blocks) await set.read(block);
+  const kept = [one.folderOf(1), `${node.disks[0]}/set-aside/${set.idOf(1)}`];
+  ok(kept.some((folder) => existsSync(`${folder}/4.block`)));
+});
+
 test('a shard with an unreadable pack stays absent, and a later start recovers it', async (t) => {
   await using one = await opened(t);
   const { node } = one;

@@ -5,7 +5,7 @@
  * 1. The trailers of the files without a row, and of the packs from that one on, are read. A piece
  *    counts if its trailer is this shard's, its bytes match, and it has neither row nor tombstone.
  *    One flipped bit in a short trailer is corrected first. Any other piece was never acknowledged,
- *    was deleted, or has become corrupt and is rebuilt.
+ *    was deleted, or has become corrupt and is rebuilt. A bad sector costs only the pieces in it.
  * 2. Those pieces are written again and fsynced, since the first fsync may have failed (O-3c).
  * 3. One transaction adds the rows, closes the shard, and drops `unindexedFrom`. After a crash
  *    before that, all is repeated.
@@ -16,6 +16,7 @@
 
 import { readBuffer } from '../../common/files.js';
 import { logEvent } from '../../common/log-events.js';
+import { DamagedFiles, isUnreadable } from '../../db/salvage/damaged-files.js';
 import { isDriveError, isTimeout } from '../../drive/errors.js';
 import { matchesChunk } from '../../model/checksums.js';
 import { messageOf } from '../../model/errors.js';
@@ -50,6 +51,8 @@ export class PieceRecovery {
   /** The new rows, by local id. */
   readonly #found = new Map<number, Block>();
   #writeError: unknown;
+  /** A file that has a bad sector. */
+  #damagedPath: string | undefined;
 
   constructor(environment: Environment, shard: Container, folder: ShardFolder) {
     this.#environment = environment;
@@ -91,6 +94,10 @@ export class PieceRecovery {
         shard.close(tx);
       });
       place();
+      if (this.#damagedPath !== undefined) {
+        shard.markIncompleteRows(Math.max(0, ...packsAmong(this.#folder.names)));
+        shard.markCorrupt(`${this.#damagedPath} has a sector that cannot be read`);
+      }
       if (pieces.length === 0) return;
       const text = `the shard ${shard.id} has recovered ${counted(pieces.length, 'piece')}`;
       logger.log('info', text, logEvent({ code: 'pieces-recovered' }));
@@ -121,8 +128,11 @@ export class PieceRecovery {
     const [path] = placeOf(this.#folder, { localId, record: undefined });
     const read = async (position: number, length: number): Promise<Buffer> => {
       const bytes = Buffer.alloc(length);
-      await files.read(path, bytes, position);
-      return bytes;
+      return await files.read(path, bytes, position).then(
+        () => bytes,
+        async (error) =>
+          (await this.#readAround(path, error)).subarray(position, position + length),
+      );
     };
     const { sizeBytes, isDirectory } = await fs.stat(path);
     if (isDirectory || sizeBytes < RECORD_HEADER_BYTES) return;
@@ -143,7 +153,9 @@ export class PieceRecovery {
 
   async #searchPack(pack: number): Promise<void> {
     const path = `${this.#folder.directory}/${pack}.pack`;
-    const bytes = await readBuffer(this.#environment.fs, path);
+    const bytes = await readBuffer(this.#environment.fs, path).catch((error) =>
+      this.#readAround(path, error),
+    );
     for (let at: number | undefined = 0; at !== undefined; ) at = correctRecord(bytes, at);
     const trailers = [...recordsIn(bytes, [pack, 0])].filter((one) => one.localId === TRAILER_ID);
     const wanted = await this.#withoutRows(trailers.map(({ index }) => index));
@@ -163,6 +175,19 @@ export class PieceRecovery {
         this.#found.set(localId, indexed({ ...piece, record: [pack, start] }, trailer));
       }
     }
+  }
+
+  /**
+   * The file with zeros for its bad sectors. Throws `error` unless two passes deliver the same
+   * bytes, and some at all: the error may then pass, and the pieces must not be given up for it.
+   */
+  async #readAround(path: string, error: unknown): Promise<Buffer> {
+    if (!isUnreadable(error)) throw error;
+    const files = new DamagedFiles(this.#environment.fs);
+    const bytes = await files.readAll(path);
+    if (!bytes.some(Boolean) || !bytes.equals(await files.readAll(path))) throw error;
+    if (files.problems.size > 0) this.#damagedPath = path;
+    return bytes;
   }
 
   async #writeAgain(path: string, position: number, bytes: Buffer): Promise<void> {

@@ -13,6 +13,8 @@ const RETRY_BYTES = [4096, 512];
  */
 export function isUnreadable(error: unknown): boolean {
   if (!(error instanceof Error) || isReadOnly(error) || isTimeout(error)) return false;
+  // Another program has ended the host that was reading.
+  if ('isKilled' in error && error.isKilled === true) return false;
   if (codeOf(error) === 'LEVEL_IO_ERROR') return /Input\/output error/.test(error.message);
   return isDriveError(error) || isUnreadable(error.cause);
 }

@@ -23,6 +23,9 @@ export interface BackupContext {
   readonly signal: AbortSignal;
 }
 
+type Member = Pick<BackupContext, 'client' | 'node' | 'signal'>;
+type Service = (typeof SERVICES)[number];
+
 const SERVICES = ['om', 'scm'] as const;
 const TIMEOUT_MS = 30_000;
 /** An idle store changes these rows as it notes the time (spec: O-136b). */
@@ -48,6 +51,19 @@ export async function storeOwnBackup(
   await backups.storeMetadata({ header, own, isOptional }, metadataBackup(client, signal));
 }
 
+/**
+ * For a starting node. If its metadata was put back from an older copy, a backup has come further.
+ * The next round could not tell that any more, once clients have written enough (spec: O-30d).
+ */
+export async function keepLaterBackups(
+  context: Member & Pick<BackupContext, 'backups'>,
+): Promise<void> {
+  const { appliedIndex } = (await context.backups.latest()) ?? {};
+  if (appliedIndex === undefined) return;
+  if (appliedIndex <= (await appliedAt(context, 'om', context.node.address))) return;
+  await context.backups.keepLater(await catchUp(context, 'om'));
+}
+
 function ownDatabase(context: BackupContext, name: OwnDatabase['name']): OwnDatabase {
   const folder = name === 'datanode' ? '/datanode/index' : `/${name}/db`;
   const find = (): MirroredRows => {
@@ -70,21 +86,22 @@ function ownDatabase(context: BackupContext, name: OwnDatabase['name']): OwnData
   };
 }
 
+function send({ client, signal }: Member, service: Service, address: string, method: string) {
+  const request = { clusterId: client.clusterId, service, method, requestId: '-', args: {} };
+  return client.connections.send(address, request, TIMEOUT_MS, signal);
+}
+
+const appliedAt = async (member: Member, service: Service, address: string): Promise<number> =>
+  ((await send(member, service, address, 'probeMember')) as Probe).appliedIndex;
+
 /**
  * Waits until this node's member has flushed all that the leader has applied (spec: O-136a).
  * Resolves to an entry that it has flushed.
  */
-async function catchUp(
-  { client, node, signal }: BackupContext,
-  service: 'om' | 'scm',
-): Promise<number> {
-  const { connections, clusterId, runtime } = client;
-  const send = (address: string, method: string): Promise<unknown> => {
-    const request = { clusterId, service, method, requestId: '-', args: {} };
-    return connections.send(address, request, TIMEOUT_MS, signal);
-  };
-  const appliedOn = async (address: string): Promise<number> =>
-    ((await send(address, 'probeMember')) as Probe).appliedIndex;
+async function catchUp(member: Member, service: Service): Promise<number> {
+  const { client, node, signal } = member;
+  const { runtime } = client;
+  const appliedOn = (address: string): Promise<number> => appliedAt(member, service, address);
   const needed = await appliedOn(await leaderOf(client[service], signal));
   if (needed < 0) throw new StoreError('Unavailable', 'the leader has stopped: try again');
   const endMs = runtime.clock.nowMs() + TIMEOUT_MS;
@@ -96,6 +113,6 @@ async function catchUp(
   }
   const applied = await appliedOn(node.address);
   if (applied < needed) throw new StoreError('Unavailable', 'its member has stopped: try again');
-  await send(node.address, 'flushDatabase');
+  await send(member, service, node.address, 'flushDatabase');
   return applied;
 }

@@ -15,6 +15,7 @@ import { salvage } from './salvage.js';
 import {
   checkSameStore,
   findDisks,
+  laterIndexOf,
   namedBackup,
   newestBackup,
   newestHeader,
@@ -91,6 +92,9 @@ export async function findRemains(search: Search): Promise<Remains> {
     disks: disks.paths,
   });
   if (backup !== undefined) checkSameStore(backup, node);
+  // The node's own index was put back with its metadata, and lacks the blocks of the later keys.
+  const laterIndex =
+    from === undefined ? undefined : await laterIndexOf(reading, disks.paths, resolve(from));
   const formers = [node.cluster, ...(backup ? [backup.cluster] : [])];
   const addresses = [
     ...formers.flatMap(({ om, scm }) => [...om, ...scm]),
@@ -103,7 +107,7 @@ export async function findRemains(search: Search): Promise<Remains> {
     disks,
     backup,
     leftovers,
-    index: await chooseIndex(search, disks, indexBackup, leftovers),
+    index: laterIndex ?? (await chooseIndex(search, disks, indexBackup, leftovers)),
     addresses: [...new Set(addresses)],
     formerIds: [...new Set(formers.flatMap(lineageOf))],
   };

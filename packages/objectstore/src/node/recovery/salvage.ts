@@ -99,6 +99,17 @@ function guessesOf(log: ReadableLog | undefined): Map<string, string[]> {
   return new Map([[APPLIED.prefix, positions.map((one) => encodeRecord(APPLIED.prefix, one))]]);
 }
 
+/**
+ * False for a position in another history, such as that of a copy which was set aside. The log must
+ * not be applied to it. A damaged log proves nothing, since it may have entries that were replaced.
+ */
+export function fitsLog(applied: unknown, log: ReadableLog | undefined): boolean {
+  const { term = 0, index = -1 } = (applied ?? {}) as { term?: number; index?: number };
+  const entry = log?.problem === undefined ? log?.entries.get(index) : undefined;
+  // The first database of a restored cluster has no term.
+  return entry === undefined || term === 0 || entry.term === term;
+}
+
 /** The latest first. */
 async function candidatesOf(
   { name, leftovers, log, indexId }: SalvageRequest,
@@ -116,8 +127,10 @@ async function candidatesOf(
     // No log has the lost batches of a block index, so a cut one must not pass for the latest.
     const ofIndex = isCut ? flush - 0.5 : flush;
     const position = name === 'datanode' ? ofIndex : (row as { index: number } | undefined)?.index;
-    const isPositionKnown = leftover.isOfCluster && flush > 0 && (name === 'datanode' || !flaw);
-    found.push({ ...leftover, position: isPositionKnown ? (position ?? -1) : -1, isPositionKnown });
+    const isOfCluster = leftover.isOfCluster && (name === 'datanode' || fitsLog(row, log));
+    const isPositionKnown = isOfCluster && flush > 0 && (name === 'datanode' || !flaw);
+    const known = { isOfCluster, isPositionKnown };
+    found.push({ ...leftover, ...known, position: isPositionKnown ? (position ?? -1) : -1 });
   }
   // The numbers of the batches show whether one without a position is later than all others.
   const known = found.filter(({ isPositionKnown }) => isPositionKnown);

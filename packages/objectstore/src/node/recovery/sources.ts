@@ -1,9 +1,10 @@
 /** Finds the backups that a stopped node is restored from, and checks that they belong together. */
 
-import { join, resolve } from 'kontiki/internal';
+import { basename, join, resolve } from 'kontiki/internal';
 import {
   type DiskIdentity,
   isEmptyDisk,
+  LATER,
   listBackups,
   readDiskIdentity,
 } from '../../datanode/index.js';
@@ -73,6 +74,20 @@ export async function namedBackup(reading: Reading, path: string): Promise<Sourc
     return { path, ...header };
   const next = 'Name one with the OM and the SCM; the block index is found on the disks';
   throw new StoreError('InvalidArgument', `${path} is the backup of a block index. ${next}`);
+}
+
+/** The block index that was kept together with this backup, if that has left the rotation. */
+export async function laterIndexOf(
+  reading: Reading,
+  disks: readonly string[],
+  path: string,
+): Promise<Source | undefined> {
+  const all = await listBackups(reading.mirror.fileSystem, disks, LATER);
+  const named = all.find((one) => basename(one.path) === basename(path));
+  const [first] = all
+    .filter(({ kind, number }) => kind === 'index' && number > (named?.number ?? Infinity))
+    .slice(-1);
+  return first && { path: first.path, ...(await verifiedHeader(reading, first.path)) };
 }
 
 /** How far a database in a backup has come: the entry of a log, or the flush of a block index. */

@@ -46,8 +46,8 @@ const TESTED: readonly (readonly [Row, NamedTest])[] = [
     [
       'salvage: a later backup is replaced',
       'datanode/disk/backup-retention.ts',
-      '(header?.appliedIndex ?? -1) <= appliedIndex',
-      'true',
+      '(header?.appliedIndex ?? -1) > appliedIndex',
+      'false',
     ],
     ['../test/sim/scripted/checkpoints.slow.test.ts', 'has come further'],
   ],

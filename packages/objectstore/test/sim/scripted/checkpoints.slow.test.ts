@@ -96,17 +96,21 @@ scripted(
     const [old, copiedAtMs] = [node.files.copy(HOME), cluster.run.nowMs];
     await node.start();
     for (let n = 0; n < 50; n++) await node.store.createBucket(`later-${n}`);
+    await cluster.objects.fill('late', 1);
     await node.store.admin.backUpToDisks();
     const later = `${names().at(-1)}.later`;
     cluster.run.tolerance.damage(node.machine);
     cluster.run.tolerance.rollBack(copiedAtMs);
     node.loseDirectory(old);
     await node.start();
+    // The new history overtakes the backup before the first round.
+    for (let n = 0; n < 100; n++) await node.store.createBucket(`other-${n}`);
     for (let round = 0; round < 4; round++) await node.store.admin.backUpToDisks();
     assert.deepEqual([names().length, names()[0]], [4, later]);
     await node.stop();
     await node.restore({ from: `${BACKUPS}/${later}` });
     await node.start();
     await assert.rejects(node.store.createBucket('later-49'), /exists/);
+    await cluster.objects.verify();
   },
 );
