@@ -63,6 +63,11 @@ export const SERVER_ALLOWANCES: readonly Allowance[] = [
     holds: isAdded,
   },
   {
+    place: / readIndex \d+ \/ request\.followerTerm$/,
+    reason: "the follower's term, which spares a round of heartbeats, in a field that Java skips",
+    holds: isAdded,
+  },
+  {
     place: /\.commitInfos\.m\d\./,
     reason: 'nothing is told of members that have not told anything yet; Java says -1',
     holds: isMissing,
