@@ -80,7 +80,16 @@ export class FileSettler {
    * (spec: O-76a).
    */
   async settleBucket(name: BucketName): Promise<void> {
-    const openIds = await this.#deps.read((reader) => syncedFilesIn(reader, name));
+    await this.#settleEach(await this.#deps.read((reader) => syncedFilesIn(reader, name)));
+  }
+
+  /** The same for all buckets, before a point of the copy that an operator waits for. */
+  async settleAll(): Promise<void> {
+    const files = await this.#deps.read(syncedFiles);
+    await this.#settleEach(files.map(([id]) => numberOfKey(id)));
+  }
+
+  async #settleEach(openIds: number[]): Promise<void> {
     try {
       while (openIds.length > 0) {
         const some = openIds.splice(0, FILES_AT_ONCE);
@@ -107,12 +116,18 @@ export class FileSettler {
   }
 }
 
+async function syncedFiles(reader: Reader) {
+  if (countersOf(reader).openKeys === 0) return [];
+  const all = await reader.scan(OPEN_KEYS).take(MAX_COUNTS.openKeys);
+  return all.filter(([, { synced }]) => synced !== undefined);
+}
+
 async function syncedFilesIn(reader: Reader, { volume, bucket }: BucketName): Promise<number[]> {
   const named = countersOf(reader).openKeys > 0 ? findBucket(reader, volume, bucket) : undefined;
   const end = named && endOfLinks(reader, named);
   if (end?.kind !== 'bucket') return [];
-  return (await reader.scan(OPEN_KEYS).take(MAX_COUNTS.openKeys))
-    .filter(([, { synced, file }]) => synced !== undefined && file?.bucketId === end.real.id)
+  return (await syncedFiles(reader))
+    .filter(([, { file }]) => file?.bucketId === end.real.id)
     .map(([id]) => numberOfKey(id));
 }
 

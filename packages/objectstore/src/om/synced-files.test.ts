@@ -194,6 +194,13 @@ test('a snapshot has what was synced before it, and never grows (O-76, O-76b)', 
   }
 });
 
+test('the lengths of all open files are brought up to date for a point of the copy', async () => {
+  await using file = await openFile('d/log');
+  file.stored.length = 5;
+  await file.files.settleAll();
+  assert.equal((await file.bucket.get('d/log')).size, 5);
+});
+
 for (const when of ['during', 'after'] as const) {
   test(`a restore leaves alone a file that is closed ${when} it (O-74)`, async () => {
     await using file = await openFile('d/log');

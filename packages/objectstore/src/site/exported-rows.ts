@@ -8,6 +8,11 @@ import { COPIED, type Place } from '../om/state/site-tables.js';
 import { BLOCKS, KEYRING, type StoredBlock, type StoreKeyRow } from '../om/state/tables.js';
 import type { CopiedBlock, Row } from './format/contents.js';
 
+async function isLost(reader: Reader | undefined, block: StoredBlock): Promise<boolean> {
+  const row = await reader?.load(BLOCKS, blockKeyOf(block));
+  return Array.isArray(row) && row[2] === true;
+}
+
 /** The first of these readers that knows a fitting place decides. The last has the block's row. */
 async function exportBlock(
   block: StoredBlock,
@@ -19,18 +24,32 @@ async function exportBlock(
     const [place] = (await reader.load(COPIED, key)) ?? [];
     if (place !== undefined && place[3] >= length && isUsable(place)) return [length, place];
   }
-  const row = await readers.at(-1)?.load(BLOCKS, key);
-  return [length, Array.isArray(row) && row[2] ? 'lost' : 'lacking'];
+  return [length, (await isLost(readers.at(-1), block)) ? 'lost' : 'lacking'];
 }
 
-export async function exportRows(
+export function exportRows(
   rows: readonly Row[],
   keyring: Keyring,
   readers: readonly Reader[],
   isUsable: (place: Place) => boolean,
 ): Promise<Row[]> {
+  return exportWith(rows, keyring, (block) => exportBlock(block, readers, isUsable));
+}
+
+/** What a standby has. A lost block differs from the one in the copy, so it is fetched again. */
+export function exportOwnRows(rows: readonly Row[], keyring: Keyring, reader: Reader) {
+  return exportWith(rows, keyring, async (block) =>
+    (await isLost(reader, block)) ? [block[2], 'lost'] : exportBlock(block, [reader], () => true),
+  );
+}
+
+async function exportWith(
+  rows: readonly Row[],
+  keyring: Keyring,
+  exportOne: (block: StoredBlock) => Promise<CopiedBlock>,
+): Promise<Row[]> {
   const blocks = rows.flatMap(([key, row]) => blocksIn(key, row));
-  const copied = await readEach(blocks, (block) => exportBlock(block, readers, isUsable));
+  const copied = await readEach(blocks, exportOne);
   let next = 0;
   return rows.map(([key, row]): Row => {
     if (row === undefined) return [key];

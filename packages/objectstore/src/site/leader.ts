@@ -117,6 +117,7 @@ export class Leader implements SiteLeader {
   async #sync(): Promise<undefined> {
     const rounds = this.#currentWork()?.rounds;
     if (rounds === undefined) throw noCopy();
+    if (rounds instanceof Sender) await this.#host.settleFiles();
     await rounds.rounds.ask();
     const lacking = rounds instanceof Sender && this.#status()?.lacking;
     if (!lacking) return undefined;

@@ -144,6 +144,15 @@ export function verify(url: string, flags: VerifyFlags): Promise<void> {
   });
 }
 
+/** A long download must not begin anew for each outage of the line. */
+function patientOf(copy: Copy): Copy {
+  let waiting = 0;
+  return copy.patient((error) => {
+    if (error === undefined) waiting--;
+    else if (waiting++ === 0) printWarning(`${error.message}. Trying again for up to an hour`);
+  });
+}
+
 const BY_ITSELF = 'give this key in place of the prefix, and - in place of the folder';
 
 async function printObject(objects: AsyncIterable<CopiedObject>, path: string, wanted: string) {
@@ -162,7 +171,8 @@ export function getObjects(
 ): Promise<void> {
   const { bucket, key: prefix } = parseKeyPath(path);
   if (root === '-' && flags.json) throw badArgument('with --json, name a folder for the files');
-  return withCopy(url, flags, async (copy, signal) => {
+  return withCopy(url, flags, async (opened, signal) => {
+    const copy = patientOf(opened);
     const { point, points } = await requirePoint(copy, { atMs: flags.at, history: flags.history });
     const rows = await PointRows.open(copy, chainOf(points, point));
     const name = parseBucket(bucket);

@@ -33,7 +33,7 @@ export class InlineQueue {
   /** The members of the largest pipeline that takes writes. Undefined if none is known to. */
   #pipelineSize: number | undefined;
   #areMovesFailing = false;
-  /** All rows before this key were moved. Ids grow, so no row is added there. */
+  /** All rows before this key were moved. Ids grow, so no upload adds a row there. */
   #from = '';
   #moving: Promise<void> | undefined;
   #next: { readonly timer: Timer; readonly atMs: number } | undefined;
@@ -121,7 +121,8 @@ export class InlineQueue {
         this.#areMovesFailing = true;
         throw error;
       });
-      if (rows.length > 0) this.#from = numberKey(Math.max(...items.keys()) + 1);
+      // If the total counts rows that this scan lacks, a point of a copy has brought them back.
+      this.#from = rows.length > 0 ? numberKey(Math.max(...items.keys()) + 1) : '';
       isLast = rows.length < MOVE_ROWS;
     }
     this.#areMovesFailing = false;

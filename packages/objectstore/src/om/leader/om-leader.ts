@@ -53,7 +53,7 @@ export interface OmLeaderDependencies {
   readonly settings: OmSettings;
   readonly keyring: Keyring;
   readonly counters: OmCounters;
-  readonly files: Pick<FileSettler, 'recoverAll' | 'settleBucket'> | undefined;
+  readonly files: Pick<FileSettler, 'recoverAll' | 'settleAll' | 'settleBucket'> | undefined;
 }
 
 const CALL_TIMEOUT_MS = 1500;
@@ -194,6 +194,7 @@ export class OmLeader {
       level: () => leadership.level,
       members: () => service.members,
       requireSharedMasterKey: () => this.keys.requireShared(),
+      settleFiles: async () => await this.#deps.files?.settleAll(),
       holdBlocks: () => this.#holds.add(),
     };
   }

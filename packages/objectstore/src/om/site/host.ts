@@ -23,6 +23,8 @@ export interface SiteHost {
   members(): readonly NodeRef[];
   /** Rejects unless all members of the OM have the same first master key. */
   requireSharedMasterKey(): Promise<void>;
+  /** Brings the OM's lengths of the files that are open for hsync up to date, if it can. */
+  settleFiles(): Promise<void>;
   /**
    * No block that is freed from now on is purged until the result is disposed, an hour has passed,
    * or the cluster is full.

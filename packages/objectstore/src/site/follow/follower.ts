@@ -1,6 +1,6 @@
 /** The rounds of a standby. Each takes it to the latest point that it is to have. */
 import { loopSize } from '../../common/loop-size.js';
-import { withNextStep } from '../../model/errors.js';
+import { isStoreError, withNextStep } from '../../model/errors.js';
 import { APPLYING, type AppliedPoint, FETCHED, STAGED } from '../../om/state/site-tables.js';
 import type { LackingObjects } from '../../rpc/api/site-api.js';
 import type { Copy } from '../format/copy.js';
@@ -13,6 +13,9 @@ import { Stager } from './stager.js';
 
 /** A standby asks at least this often, however rarely its primary writes. */
 const MAX_PAUSE_MS = loopSize(60_000, 5000);
+/** A round that has met damage or a refusal would fail again, and must not fill the line. */
+const REST_FACTOR = 10;
+const MAX_REST_MS = loopSize(6 * 3_600_000, 5000);
 
 /** Finishes a point that is half applied. That needs neither the target nor its key. */
 export async function finishApplying(session: Session): Promise<void> {
@@ -48,14 +51,26 @@ export class Follower {
   run(): Promise<void> {
     const session = this.#session;
     let everyMs = this.#firstPauseMs;
+    let startedMs = 0;
     const round = async (): Promise<void> => {
-      const startedMs = session.host.now();
+      startedMs = session.host.now();
       await this.#round();
       this.currentMs = startedMs;
       ({ everyMs } = session.site.settings);
     };
-    return this.rounds.run(round, () => Math.min(everyMs, MAX_PAUSE_MS));
+    const pauseMs = (): number => {
+      const { failure } = this.rounds;
+      const isLasting = failure !== undefined && !isStoreError(failure, 'Unavailable');
+      const wastedMs = isLasting ? session.host.now() - startedMs : 0;
+      const restMs = Math.min(MAX_REST_MS, REST_FACTOR * wastedMs);
+      return Math.max(restMs, Math.min(everyMs, MAX_PAUSE_MS));
+    };
+    return this.rounds.run(round, pauseMs);
   }
+
+  readonly #noteOutage = (error: Error | undefined): void => {
+    this.rounds.failure = error;
+  };
 
   async #round(): Promise<void> {
     const session = this.#session;
@@ -86,8 +101,10 @@ export class Follower {
     const { history, number, file } = chosen.point;
     const since = history === known?.history ? known.number : undefined;
     const chain = chainOf(chosen.points, chosen.point, since);
-    const rows = await PointRows.open(copy, chain);
-    const unfetched = await new Stager(session, copy, rows).run();
+    // A round that fails reads a base again from its beginning.
+    const source = chain[0]?.parent === 0 ? copy.patient(this.#noteOutage) : copy;
+    const rows = await PointRows.open(source, chain);
+    const unfetched = await new Stager(session, source, rows).run();
     // The packs may be missing because the whole point has expired, or the target is gone.
     if (unfetched !== undefined) await copy.readPoint(chosen.point);
     await checkRetention(session);

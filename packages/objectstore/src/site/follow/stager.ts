@@ -9,7 +9,7 @@ import type { StagedChange } from '../../om/site/staging.js';
 import { STAGED } from '../../om/state/site-tables.js';
 import { KEYRING } from '../../om/state/tables.js';
 import type { LackingObjects } from '../../rpc/api/site-api.js';
-import { exportRows } from '../exported-rows.js';
+import { exportOwnRows } from '../exported-rows.js';
 import type { CopiedBlock, Row } from '../format/contents.js';
 import type { Copy } from '../format/copy.js';
 import { MAX_NAMED_KEYS, nameRows, ownersOf, type Scan } from '../format/key-names.js';
@@ -72,9 +72,7 @@ export class Stager {
   async *#compared(pages: AsyncIterable<Row[]>): AsyncGenerator<Compared> {
     const { host } = this.#session;
     for await (const page of pages) {
-      const rows = await host.read((reader) =>
-        exportRows(page, host.keyring, [reader], () => true),
-      );
+      const rows = await host.read((reader) => exportOwnRows(page, host.keyring, reader));
       for (const [key, row] of rows) yield [key, textOf(row)];
     }
   }

@@ -1,12 +1,14 @@
 /** Reads and writes the files of one copy. */
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import type { Runtime } from 'kontiki';
+import { loopSize } from '../../common/loop-size.js';
+import { backoffMs, sleep } from '../../common/time.js';
 import { RELEASE_LEVEL } from '../../db/levels.js';
 import { isStoreError, type StoreError, withNextStep } from '../../model/errors.js';
 import { SEGMENT_BYTES } from '../../model/segments.js';
 import { isCarried } from '../../om/site/carried.js';
 import type { SiteAccess } from '../../rpc/api/site-api.js';
-import type { PutOptions, Target } from '../targets/target.js';
+import type { ByteRange, PutOptions, Target } from '../targets/target.js';
 import { WatchedTarget } from '../targets/watched-target.js';
 import {
   COPY_VERSION,
@@ -35,6 +37,8 @@ import {
 
 const FORMAT_NAME = 'kontiki-objectstore site';
 const MAX_JSON_BYTES = 256 * 1024 * 1024;
+const OUTAGE_MS = loopSize(3_600_000, 3000);
+const LONGEST_PAUSE_MS = 10_000;
 
 export type WriteOptions = Partial<Omit<PutOptions, 'signal'>>;
 
@@ -44,6 +48,8 @@ export interface Connection {
   readonly runtime: Runtime;
   /** Ends every call of the copy. */
   readonly signal: AbortSignal;
+  /** See `Copy.patient`. */
+  readonly onOutage?: (error: StoreError | undefined) => void;
 }
 
 /** Whether a file of the copy is missing, or is not what was written. */
@@ -137,6 +143,14 @@ export class Copy {
     return new Copy({ ...this.#connection, signal }, this.id);
   }
 
+  /**
+   * The same copy, whose reads outlast an outage of up to an hour, for work that would otherwise
+   * begin anew. `onOutage` gets the first failure of a read, and `undefined` when it has succeeded.
+   */
+  patient(onOutage: NonNullable<Connection['onOutage']>): Copy {
+    return new Copy({ ...this.#connection, onOutage }, this.id);
+  }
+
   writeFormat(options: WriteOptions, file = FORMAT_FILE): Promise<void> {
     return this.target.put(file, this.#format(), options);
   }
@@ -161,7 +175,7 @@ export class Copy {
   }
 
   async readJson<Value>(name: string): Promise<Value> {
-    const plain = await this.#open(name, await this.target.get(name), 0);
+    const plain = await this.#open(name, await this.#get(name), 0);
     try {
       return JSON.parse(inflateRawSync(plain, { maxOutputLength: MAX_JSON_BYTES }).toString());
     } catch {
@@ -176,7 +190,7 @@ export class Copy {
     const first = Math.floor(start / SEGMENT_BYTES);
     const last = Math.ceil((end ?? PIECE_BYTES) / SEGMENT_BYTES);
     const range = { start: first * STORED_SEGMENT_BYTES, end: last * STORED_SEGMENT_BYTES };
-    const plain = await this.#open(name, await this.target.get(name, range), first);
+    const plain = await this.#open(name, await this.#get(name, range), first);
     const offset = first * SEGMENT_BYTES;
     if (offset + plain.length < (end ?? 1)) throw damage(name, 'corrupt');
     return plain.subarray(start - offset, end === undefined ? undefined : end - offset);
@@ -209,7 +223,22 @@ export class Copy {
       const point = parsePoint(name);
       if (point !== undefined) points.push(point);
     }
-    return points.sort((a, b) => a.number - b.number);
+    points.sort((a, b) => a.number - b.number);
+    // Whoever can write to the target can add a name with the number of a real point.
+    const junk = new Set<Point>();
+    for (const [at, point] of points.entries()) {
+      const isShared = [at - 1, at + 1].some((other) => points[other]?.number === point.number);
+      if (isShared && !(await this.opens(point))) junk.add(point);
+    }
+    return points.filter((point) => !junk.has(point));
+  }
+
+  /** Whether the point's own file was written with the copy key, and is intact. */
+  opens({ file }: Point): Promise<boolean> {
+    return this.readJson(file).then(
+      () => true,
+      (error) => (isDamage(error) ? false : Promise.reject(error)),
+    );
   }
 
   /** The sizes of the files in a folder, as they are stored. */
@@ -220,6 +249,23 @@ export class Copy {
       if (id !== undefined && !sizes.has(id)) sizes.add(id, size);
     }
     return sizes;
+  }
+
+  async #get(name: string, range?: ByteRange): Promise<Buffer | undefined> {
+    const { runtime, signal, onOutage } = this.#connection;
+    const endMs = runtime.clock.nowMs() + OUTAGE_MS;
+    for (let attempt = 0; ; attempt++) {
+      try {
+        const bytes = await this.target.get(name, range);
+        if (attempt > 0) onOutage?.(undefined);
+        return bytes;
+      } catch (error) {
+        const isOver = onOutage === undefined || runtime.clock.nowMs() >= endMs;
+        if (isOver || signal.aborted || !isStoreError(error, 'Unavailable')) throw error;
+        if (attempt === 0) onOutage(error);
+      }
+      await sleep(runtime, backoffMs(attempt, LONGEST_PAUSE_MS), signal);
+    }
   }
 
   #keyOf(name: string): Buffer {

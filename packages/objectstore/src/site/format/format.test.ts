@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { residentTablesOf } from '../../db/types.js';
 import { CARRIED_PREFIXES, LOCAL_PREFIXES } from '../../om/site/carried.js';
 import * as siteTables from '../../om/state/site-tables.js';
+import { unavailable } from '../targets/target.js';
 import { Copy } from './copy.js';
 import { FileTable } from './file-table.js';
 import {
@@ -112,9 +113,8 @@ test('a time selects the last point up to it, in the latest history that has one
   const later = '0002-0123456789ab';
   const points = [point(1, 0), point(2, 1), point(3, 2, 60), point(1, 0, 50, later)];
   const names = [HISTORY, later, '0003-0123456789ab', 'junk'].map((one) => `histories/${one}`);
-  for (const name of [...names, ...points.map(({ file }) => file), `${points[0]!.file}.part`]) {
-    files.set(name, Buffer.alloc(0));
-  }
+  for (const name of [...names, `${points[0]!.file}.part`]) files.set(name, Buffer.alloc(0));
+  for (const { file } of points) await copy.writeJson(file, '{}', {});
   const chosen = async (choice: object) =>
     points.findIndex(
       (
@@ -146,4 +146,20 @@ test('no file gets a time before the last base, and a list of files is short', (
     ],
   );
   assert.deepEqual([...new FileTable().addAll(table.toList()).ids()], taken.toSpliced(7, 1));
+});
+
+test('a patient reader outlasts an outage, and says when it begins and ends', async () => {
+  const { copy, connection } = memoryCopy();
+  await copy.writeJson('rows/a', '1', {});
+  const { get } = connection.target;
+  let failures = 0;
+  connection.target.get = async (...args) => {
+    if (failures-- > 0) throw unavailable('the line is down', 'Wait');
+    return await get(...args);
+  };
+  const reports: unknown[] = [];
+  failures = 4;
+  await assert.rejects(copy.readJson('rows/a'), /line is down/);
+  assert.equal(await copy.patient((error) => reports.push(error?.reason)).readJson('rows/a'), 1);
+  assert.deepEqual(reports, ['Unavailable', undefined]);
 });

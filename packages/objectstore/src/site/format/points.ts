@@ -91,6 +91,22 @@ export interface Chosen {
 }
 
 /**
+ * A time is how an operator gets past damage, so it passes over a point that does not open. That
+ * may be a name which an intruder has added, and which a lock keeps from being deleted.
+ */
+async function lastUpTo(
+  copy: Copy,
+  points: readonly Point[],
+  atMs: number,
+  isKnown: (point: Point) => boolean,
+): Promise<Point | undefined> {
+  if (atMs === Number.POSITIVE_INFINITY) return points.at(-1);
+  for (const point of points.filter((one) => one.atMs <= atMs).reverse())
+    if (isKnown(point) || (await copy.opens(point))) return point;
+  return undefined;
+}
+
+/**
  * The last point up to a time, in the latest history that has one. For a standby that is at a point
  * already, `known` spares the listing of the earlier ones if the chain passes through it.
  */
@@ -104,7 +120,8 @@ export async function choosePoint(
   for (const name of named === undefined ? histories.toReversed() : [named]) {
     const from = name === known?.history ? known.number : 0;
     let points = await copy.points(name, from);
-    const point = points.findLast((one) => one.atMs <= atMs);
+    const isKnown = (one: Point): boolean => one.number === from;
+    const point = await lastUpTo(copy, points, atMs, isKnown);
     if (point === undefined && from > 0) return undefined;
     if (point === undefined) continue;
     const isBehind = ({ number, parent }: Point) => number > from && parent > 0 && parent < from;

@@ -46,6 +46,7 @@ const isSuccess = ({ status }: S3Reply): boolean => status >= 200 && status < 30
 const isoOf = (timeMs: number): string =>
   new Date(Math.ceil(timeMs / 1000) * 1000).toISOString().replace('.000', '');
 
+const MAX_KNOWN_IDS = 100_000;
 const NO_LOCK = 'Use a bucket that has object lock, or leave out --lock';
 const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/^(InvalidAccessKeyId|SignatureDoesNotMatch)/, 'Check the access key and its secret'],
@@ -63,6 +64,9 @@ export class S3Target implements Target {
   /** Undefined until a reply has shown it. */
   #hasVersions: boolean | undefined;
   #cannotListVersions = false;
+  #hasAskedBucket = false;
+  /** By name. Many ranges of one pack are read, and each would need a listing. */
+  readonly #oldestIds = new Map<string, string>();
 
   constructor(connection: S3Connection, location: BucketLocation) {
     this.#connection = connection;
@@ -94,12 +98,14 @@ export class S3Target implements Target {
     const reply = await this.#send('GET', name, { query: { versionId }, headers, signal });
     if (await this.#learn(reply, name, signal)) return await this.get(name, signal, range);
     if (reply.status === 416) return Buffer.alloc(0);
+    if (reply.status === 404) this.#oldestIds.delete(name);
     if (reply.status === 404 && /^NoSuch(Key|Version)$/.test(codeOf(reply) ?? '')) return undefined;
     if (!isSuccess(reply)) throw this.#refusal(`read the file "${name}"`, reply);
     return range && reply.status !== 206 ? reply.body.subarray(range.start, range.end) : reply.body;
   }
 
   async *list(folder: string, signal: AbortSignal, after?: string): AsyncIterable<ListedFile[]> {
+    if (folder === 'histories/') await this.#askBucket(signal);
     const { length } = this.#location.prefix;
     // The versions of a name come newest first, and may continue on the next page.
     let last: ListedFile | undefined;
@@ -117,6 +123,7 @@ export class S3Target implements Target {
   }
 
   async delete(name: string, signal: AbortSignal): Promise<boolean> {
+    this.#oldestIds.delete(name);
     const ids = this.#hasVersions
       ? (await this.#versionsOf(name, signal)).map(({ id }) => id)
       : [undefined];
@@ -141,6 +148,19 @@ export class S3Target implements Target {
     const presentMs = Date.parse(textIn(present, 'RetainUntilDate') ?? '');
     if (textIn(present, 'Mode') === 'COMPLIANCE' && presentMs >= untilMs) return;
     throw this.#refusal(`extend the lock of ${name}`, reply);
+  }
+
+  /**
+   * If the bucket got its versions after the copy began, the first files show none, and markers
+   * could hide the later ones. A service may refuse this question, and `#learn` then decides alone.
+   */
+  async #askBucket(signal: AbortSignal): Promise<void> {
+    if (this.#hasVersions || this.#hasAskedBucket) return;
+    const query = { versioning: '' };
+    const reply = await this.#connection.send({ method: 'GET', key: '', query, signal });
+    this.#hasAskedBucket = reply.status < 500 || reply.status === 501;
+    const status = isSuccess(reply) ? textIn(reply.body.toString(), 'Status') : undefined;
+    if (status === 'Enabled') this.#hasVersions = true;
   }
 
   /** Returns true if this reply is the first to show that the bucket has versions. */
@@ -170,13 +190,24 @@ export class S3Target implements Target {
   async #versionsOf(name: string, signal: AbortSignal): Promise<Version[]> {
     const found: Version[] = [];
     for await (const page of this.#versions(name, signal)) {
-      found.push(...page.filter(({ key }) => key === this.#location.prefix + name));
+      const own = page.filter(({ key }) => key === this.#location.prefix + name);
+      found.push(...own);
+      // The names that only begin with this one come after it.
+      if (own.length < page.length) break;
     }
     return found;
   }
 
   async #oldestOf(name: string, signal: AbortSignal): Promise<string | undefined> {
-    return (await this.#versionsOf(name, signal)).findLast(({ size }) => size !== undefined)?.id;
+    const known = this.#oldestIds.get(name);
+    if (known !== undefined) return known;
+    const id = (await this.#versionsOf(name, signal)).findLast(
+      ({ size }) => size !== undefined,
+    )?.id;
+    if (this.#oldestIds.size >= MAX_KNOWN_IDS) this.#oldestIds.clear();
+    // No other file is read twice, and a pack is never written again.
+    if (id !== undefined && name.startsWith('packs/')) this.#oldestIds.set(name, id);
+    return id;
   }
 
   async *#versions(start: string, signal: AbortSignal, after?: string): AsyncIterable<Version[]> {

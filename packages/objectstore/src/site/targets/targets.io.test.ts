@@ -30,9 +30,9 @@ async function withService(listener: RequestListener, use: (target: Target) => P
   }
 }
 
-async function namesIn(target: Target): Promise<string[]> {
+async function namesIn(target: Target, folder = ''): Promise<string[]> {
   const names = [];
-  for await (const page of target.list('', signal)) names.push(...page.map(({ name }) => name));
+  for await (const page of target.list(folder, signal)) names.push(...page.map((one) => one.name));
   return names;
 }
 
@@ -94,6 +94,26 @@ test('a reply that is no listing, or that never ends, does not pass for all file
   ]) {
     await list(body, (names) => assert.rejects(names, { reason: 'Unavailable' }));
   }
+});
+
+test('markers hide nothing in a bucket with late versions, and a pack is listed once', async () => {
+  let listings = 0;
+  const listener: RequestListener = (request, response) => {
+    const query = new URL(`${request.url}`, 'http://target').searchParams;
+    const key = `<Key>${query.get('prefix')}</Key>`.replace('/</Key>', '/one</Key>');
+    if (query.has('versioning')) return void response.end('<V><Status>Enabled</Status></V>');
+    if (!query.has('prefix')) return void response.end(query.get('versionId') ?? 'old');
+    listings++;
+    const hidden = `<Version>${key}<VersionId>v1</VersionId><Size>1</Size></Version>`;
+    const items = query.has('versions') ? `<DeleteMarker>${key}</DeleteMarker>${hidden}` : '';
+    response.end(`<ListAnyResult>${items}</ListAnyResult>`);
+  };
+  await withService(listener, async (target) => {
+    assert.equal(`${await target.get('format', signal)}`, 'old');
+    assert.deepEqual(await namesIn(target, 'histories/'), ['histories/one']);
+    for (let n = 0; n < 3; n++) assert.equal(`${await target.get('packs/a/1', signal)}`, 'v1');
+  });
+  assert.equal(listings, 2);
 });
 
 test('a folder that has lost its drive takes no file of a round', async () => {

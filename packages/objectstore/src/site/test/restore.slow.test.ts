@@ -346,3 +346,37 @@ test("a store refuses its own bucket, and two stores do not keep each other's co
     WAIT_MS,
   );
 });
+
+test('names that an intruder has added keep nobody from a point', async () => {
+  await using world = sites();
+  const store = await primary(world);
+  await store.client.put('data', 'second', 'two');
+  await store.client.admin.site.sync();
+  await world.stop(store);
+  const [base] = world.files('points/');
+  const folder = base!.slice(0, base!.lastIndexOf('/'));
+  for (const name of [`${folder}/9999999999-0-0-0`, `${base}0`])
+    writeFileSync(join(world.access.url, name), 'pay us');
+  await assert.rejects(objectsIn(world.access, 'data'), /corrupt.*--at/);
+  const { atMs } = (await verify(world.access)).newestWhole!;
+  const found = await objectsIn(world.access, 'data', '', { atMs });
+  assert.deepEqual(Object.keys(found), ['first', 'second']);
+});
+
+test('a store that follows its copy gets back the blocks that it has lost', async () => {
+  await using world = sites();
+  const store = await primary(world);
+  const { admin } = store.client;
+  const bytes = bytesOf(MIB, 'large');
+  await store.client.put('data', 'large', bytes);
+  await admin.site.sync();
+  const { blocks } = await admin.cluster.om.call('getKey', {
+    ...{ volume: 's3v', bucket: 'data', key: 'large' },
+    withBlocks: true,
+  });
+  await admin.cluster.om.call('recordLostBlocks', { blocks });
+  await admin.site.sync({ handsOver: true });
+  const { movedBytes } = await admin.site.follow({ ...world.access, discards: true });
+  assert.equal(movedBytes, MIB);
+  assert.ok(bytes.equals(await store.client.getBytes('data', 'large')));
+});
