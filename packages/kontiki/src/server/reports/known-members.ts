@@ -16,7 +16,13 @@ import { writeMemberReports } from '../../storage/meta/member-reports-file.js';
 import type { RaftStorage } from '../../storage/types.js';
 import { CodeTable } from './code-table.js';
 import type { RoundResult } from './digest-rounds.js';
-import { differencesOf, findingsOf, isLaterVerdict, type OutcomeVotes } from './verdict.js';
+import {
+  differencesOf,
+  findingsOf,
+  isLaterVerdict,
+  type OutcomeVotes,
+  type Versions,
+} from './verdict.js';
 
 /** What `KnownMembers` uses of its division. */
 export interface KnownMembersDependencies {
@@ -114,7 +120,8 @@ export class KnownMembers {
       if (isAgainstLeader || index < differingIndex) digests.delete(memberId);
     }
     if (digests.size < 2) return;
-    const { outvoted, disputed } = differencesOf(digests, this.#voterIds, this.differences);
+    const before = this.differences;
+    const { outvoted, disputed } = differencesOf(digests, this.#voterIds, before, this.#versions);
     const outcomes = this.#findings.outcomes.filter(({ memberId }) =>
       [...outvoted, ...disputed].includes(memberId),
     );
@@ -125,12 +132,8 @@ export class KnownMembers {
     const before = this.#findings;
     const members = this.#memberIds;
     const ofMembers = votes.votes.filter(({ memberId }) => members.includes(memberId));
-    const { selfId: leaderId, stateMachine } = this.#deps;
-    const newerIds = [...this.codes.peers]
-      .filter(([, code]) => versionOf(code) > versionOf(stateMachine.codeInfo))
-      .map(([id]) => id);
-    const versions = { leaderId, newerIds };
-    const findings = findingsOf({ ...votes, votes: ofMembers }, this.#voterIds, before, versions);
+    const counted = { ...votes, votes: ofMembers };
+    const findings = findingsOf(counted, this.#voterIds, before, this.#versions);
     if (JSON.stringify(findings) !== JSON.stringify(before)) this.#decide(votes.index, findings);
   }
 
@@ -145,6 +148,14 @@ export class KnownMembers {
 
   get #voterIds(): RaftPeerId[] {
     return this.#deps.engine.configuration.cur.voters.map(({ id }) => id);
+  }
+
+  get #versions(): Versions {
+    const { selfId: leaderId, stateMachine } = this.#deps;
+    const newerIds = [...this.codes.peers]
+      .filter(([, code]) => versionOf(code) > versionOf(stateMachine.codeInfo))
+      .map(([id]) => id);
+    return { leaderId, newerIds };
   }
 
   get #findings(): Omit<DigestVerdict, 'index' | 'serial'> {

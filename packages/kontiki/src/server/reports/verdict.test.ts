@@ -19,7 +19,16 @@ for (const [title, digests, before, expected] of CASES) {
       new Map(Object.entries(digests)),
       [...'abc'],
       known,
+      { leaderId: 'a', newerIds: [] },
     );
     assert.equal(`${outvoted}|${disputed}`, expected);
   });
 }
+
+test('members of a newer version do not outvote the leader by their digests', () => {
+  const digests = new Map(Object.entries({ a: '1', b: '2', c: '2' }));
+  const judge = (...newerIds: string[]) =>
+    differencesOf(digests, [...'abc'], undefined, { leaderId: 'a', newerIds });
+  assert.deepEqual(judge('b', 'c'), { outvoted: [], disputed: [...'abc'] });
+  assert.deepEqual(judge('b'), { outvoted: ['a'], disputed: [] });
+});

@@ -3,21 +3,32 @@ import type { DigestVerdict } from '../../protocol/member-report.js';
 
 type Differences = Pick<DigestVerdict, 'outvoted' | 'disputed'>;
 
+/** The leader, and the members that run a later version of the state machine than it does. */
+export interface Versions {
+  readonly leaderId: RaftPeerId;
+  readonly newerIds: readonly RaftPeerId[];
+}
+
 const methodOf = (digest: string): string => digest.slice(0, digest.lastIndexOf(':') + 1);
 
 /**
  * Compares the digests of one log position. Only a majority of the voters clears a member or
  * outvotes it. A member that was not compared with one keeps what was known `before`.
+ *
+ * Members of a newer version form no majority against the leader, because their code may be the
+ * cause as well as its disk. The states are then disputed.
  */
 export function differencesOf(
   digests: ReadonlyMap<RaftPeerId, string>,
   voters: readonly RaftPeerId[],
   before: Differences | undefined,
+  { leaderId, newerIds }: Versions,
 ): Differences {
-  const all = [...digests.values()];
-  const majority = all.find(
-    (digest) => voters.filter((id) => digests.get(id) === digest).length > voters.length / 2,
-  );
+  const majority = [...digests.values()].find((digest) => {
+    const agreeing = voters.filter((id) => digests.get(id) === digest);
+    const isNewer = digests.has(leaderId) && agreeing.every((id) => newerIds.includes(id));
+    return agreeing.length > voters.length / 2 && !isNewer;
+  });
   const outvoted = new Set(before?.outvoted);
   const disputed = new Set(before?.disputed);
   const trusted = [...digests].filter(([id]) => !outvoted.has(id)).map(([, digest]) => digest);
@@ -47,12 +58,6 @@ export interface OutcomeVotes {
   readonly votes: readonly OutcomeVote[];
   /** Whether the members that have not answered are no longer awaited. */
   readonly isLate: boolean;
-}
-
-/** The leader, and the members that run a later version of the state machine than it does. */
-export interface Versions {
-  readonly leaderId: RaftPeerId;
-  readonly newerIds: readonly RaftPeerId[];
 }
 
 type Findings = Differences & Pick<DigestVerdict, 'outcomes'>;
