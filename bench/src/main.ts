@@ -149,6 +149,10 @@ const BENCHMARKS: Readonly<Record<string, Entry>> = {
     help: 'object store: the cost of a copy at another site: site [--objects N]',
     run: (args) => runStoreProgram('scale/site.js', args),
   },
+  audit: {
+    help: 'object store: what the audit log adds to a small request',
+    run: (args) => runStoreProgram('scale/audit.js', args),
+  },
   scale: {
     help: 'the SCM with simulated datanodes: scale [--nodes N] [--replicas N]',
     run: (args) => runStoreProgram('scale/main.js', args),

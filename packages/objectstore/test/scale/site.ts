@@ -5,63 +5,28 @@
 
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { setMaxListeners } from 'node:events';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs, promisify } from 'node:util';
-import { readProcessUsage } from 'kontiki/testing';
-import { inParallel } from '#src/common/tasks.js';
-import { ObjectStore } from '#src/index.js';
-import { Outgoing } from '#src/node/outgoing/outgoing.js';
-import { reservePorts } from '#src/node/ports.js';
-import { machineFileSystem } from '#src/rpc/file-system.js';
-import { targetOpener } from '#src/site/targets/open-target.js';
-import { COMMAND_PATH, NodeProcess } from '#src/testing/index.js';
+import { COMMAND_PATH } from '#src/testing/index.js';
+import {
+  cleanUpAll,
+  cleanUps,
+  cpuMsOf,
+  credentials,
+  key,
+  type Node,
+  root,
+  SMALL,
+  startNode,
+} from './measured-nodes.js';
 
 const { values } = parseArgs({ options: { objects: { type: 'string', default: '10000' } } });
 const OBJECTS = Number(values.objects);
 if (!Number.isSafeInteger(OBJECTS) || OBJECTS < 100) throw new Error('--objects takes 100 or more');
 const ROUNDS = 30;
-const SMALL = randomBytes(4096);
-const credentials = { id: 'bench', secret: 'bench-secret' };
-const key = randomBytes(32).toString('base64');
-const root = mkdtempSync(join(tmpdir(), 'kontiki-site-'));
 const accessLog = join(root, 'requests');
-const cleanUps: (() => Promise<unknown>)[] = [];
-
-async function startNode(name: string, ...args: string[]) {
-  const ports = await reservePorts();
-  const env = { KONTIKI_ACCESS_KEY: credentials.id, KONTIKI_SECRET_KEY: credentials.secret };
-  const node = new NodeProcess({ directory: join(root, name), port: ports.port, args, env });
-  await node.start();
-  const store = await ObjectStore.connect(node.address);
-  const url = `http://127.0.0.1:${node.s3Port}/data`;
-  const s3 = await targetOpener(machineFileSystem(), new Outgoing())({ url, key, credentials });
-  const options = { signal: new AbortController().signal, pace: async () => undefined };
-  setMaxListeners(0, options.signal);
-  cleanUps.push(() =>
-    store
-      .close()
-      .then(() => node.stop())
-      .then(() => ports.release()),
-  );
-  const usage = () => readProcessUsage(node.pid!)!;
-  const putSmall = (count: number) =>
-    inParallel([...Array(count).keys()], 32, () =>
-      s3.put(randomBytes(12).toString('hex'), SMALL, options),
-    );
-  return { node, store, url, usage, putSmall };
-}
-
-type Node = Awaited<ReturnType<typeof startNode>>;
-
-async function cpuMsOf({ usage }: Node, work: () => Promise<unknown>): Promise<number> {
-  const before = usage().cpuSeconds;
-  await work();
-  return 1000 * (usage().cpuSeconds - before);
-}
 
 async function secondsOf(work: () => Promise<unknown>): Promise<number> {
   const startedMs = performance.now();
@@ -104,8 +69,11 @@ async function measureRounds(copied: Node): Promise<string[]> {
   };
   const isBusy = async () =>
     (await copied.store.admin.status()).nodes?.[0]?.tasks?.some(({ total }) => total > 0);
-  do await round();
-  while (await sleep(1000).then(isBusy));
+  // A round may start a base, and the round after that base starts its audit.
+  for (let calmRounds = 0; calmRounds < 3; ) {
+    await round();
+    calmRounds = (await sleep(1000).then(isBusy)) ? 0 : calmRounds + 1;
+  }
   const before = await requests();
   let totalMs = 0;
   for (let n = 0; n < ROUNDS; n++) totalMs += await round();
@@ -175,6 +143,5 @@ try {
   console.log(await compareRestore(target, Math.ceil(OBJECTS / 2), 4096));
   console.log(await compareRestore(target, Math.ceil(OBJECTS / 400) + 20, 16 * 1024 * 1024));
 } finally {
-  for (const cleanUp of cleanUps) await cleanUp();
-  rmSync(root, { recursive: true });
+  await cleanUpAll();
 }
