@@ -34,12 +34,12 @@ export class LocalWrites implements WriteTarget {
     this.#clientId = ClientId.of(dependencies.environment.runtime.random.bytes(16));
   }
 
-  leaderOf(groupId: RaftGroupId): string | undefined {
-    return this.#server.findDivision(groupId)?.leaderId;
-  }
-
   get nodeId(): string {
     return this.#server.id;
+  }
+
+  async leaderOf(groupId: RaftGroupId): Promise<string | undefined> {
+    return this.#server.findDivision(groupId)?.leaderId;
   }
 
   submit(groupId: RaftGroupId, message: Uint8Array): Promise<RaftClientReply> | undefined {

@@ -36,6 +36,9 @@ export class DatanodeHost {
       const failures = await this.#datanode().reads.writePieces(pieces);
       return { failures: failures.map((failure) => (failure ? toErrorRecord(failure) : null)) };
     },
+    leaderOf: async ({ group }) => ({
+      id: await this.#datanode().writes.leaderOf(RaftGroupId.parse(group)),
+    }),
     submit: async ({ group, attached }) => {
       const reply = await this.#datanode().writes.submit(RaftGroupId.parse(group), attached);
       if (reply === undefined) return undefined;

@@ -96,6 +96,7 @@ export interface DatanodeApi {
   submit(
     args: Bytes & { readonly group: string },
   ): (Bytes & { readonly logIndex: number; readonly commitIndexes: readonly number[] }) | undefined;
+  leaderOf(args: { readonly group: string }): { readonly id: string | undefined };
   openStream(args: Bytes & { readonly group: string }): OpenDraft;
   openPiece(args: { readonly containerId: number; readonly localId: number }): OpenDraft;
   account(args: { readonly id: number; readonly bytes: number }): void;

@@ -57,6 +57,10 @@ export class ThreadWrites implements WriteTarget {
     });
   }
 
+  async leaderOf({ uuid: group }: RaftGroupId): Promise<string | undefined> {
+    return (await this.#options.channel.call('leaderOf', { group })).id;
+  }
+
   async openStream({ uuid: group }: RaftGroupId, header: Uint8Array): Promise<LocalStream> {
     const draft = await this.#options.channel.call('openStream', { group, attached: header });
     const writer = this.#writerOf(draft);

@@ -122,19 +122,20 @@ export class PipelineWriter {
    * The local member of the pipeline learns of its successor at once.
    */
   #followLeader(): void {
-    const { pipeline, runtime, localWrites } = this.#options;
-    if (pipeline.members.length === 1 || this.#isClosed) return;
-    const leaderId = localWrites?.()?.leaderOf?.(this.#groupId);
-    if (leaderId !== undefined && leaderId !== this.#namedLeaderId) {
+    const { pipeline, runtime, localWrites, logger } = this.#options;
+    if (pipeline.members.length === 1 || this.#following !== undefined) return;
+    const ask = async (): Promise<void> => {
+      this.#following = undefined;
+      if (this.stallWatch.isIdle) return;
+      this.#followLeader();
+      const leaderId = await localWrites?.()?.leaderOf(this.#groupId);
+      if (leaderId === undefined || leaderId === this.#namedLeaderId || this.#isClosed) return;
       this.#namedLeaderId = leaderId;
       this.client.followLeader(leaderId);
-    }
-    if (this.stallWatch.isIdle || this.#following !== undefined) return;
-    const again = (): void => {
-      this.#following = undefined;
-      this.#followLeader();
     };
-    this.#following = runtime.timers.schedule(FOLLOW_MS, again, true);
+    const report = (error: unknown): void =>
+      logger.log('debug', `the leader of pipeline ${pipeline.id} is unknown: ${messageOf(error)}`);
+    this.#following = runtime.timers.schedule(FOLLOW_MS, () => void ask().catch(report), true);
   }
 
   /** Undefined if the block must go through Raft instead. */

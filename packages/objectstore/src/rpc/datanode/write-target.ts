@@ -23,7 +23,7 @@ export interface LocalStream {
 export interface WriteTarget {
   readonly nodeId: string;
   /** The pipeline's leader, as far as its member of that pipeline knows. */
-  leaderOf?(groupId: RaftGroupId): string | undefined;
+  leaderOf(groupId: RaftGroupId): Promise<string | undefined>;
   /** Undefined, or a rejection, unless it leads the pipeline. */
   submit(groupId: RaftGroupId, message: Uint8Array): Promise<LocalReply> | undefined;
   /** Undefined unless it runs a member of the pipeline. `header` is a StreamInit. */
