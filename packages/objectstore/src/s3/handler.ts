@@ -66,6 +66,8 @@ interface Routed extends Pick<Call, 'request' | 'client' | 'keptBody'> {
   readonly route: Route;
   readonly credentials: RequestCredentials | undefined;
   readonly session: Session | undefined;
+  /** A signature is judged at this time, also if the request is judged again after its body. */
+  readonly arrivedMs: number;
 }
 
 /** Takes a request through routing, authentication and authorization to its operation. */
@@ -155,7 +157,8 @@ export class Handler {
       id === undefined ? undefined : readSession(id, request.headers.get('x-amz-security-token'));
     const name = recentNameOf(route, request, session?.parentId ?? id);
     const keptBody = name === undefined ? undefined : new WholeBody();
-    const routed = { request, route, credentials, session, client, keptBody };
+    const arrivedMs = services.runtime.clock.wallTimeMs();
+    const routed = { request, route, credentials, session, client, keptBody, arrivedMs };
     try {
       if (name !== undefined && (await this.#tryRecent(trace, routed, name))) return;
       const found = await this.#lookUp(request, route, session?.parentId ?? id);
@@ -197,7 +200,8 @@ export class Handler {
     const cors = bucket?.cors ?? services.defaultCors;
     if (cors) exchange.commonHeaders.push(...corsHeaders(cors, request));
     const nowMs = services.runtime.clock.wallTimeMs();
-    const verify = (secret: string) => verifyWith(secret, (one) => credentials?.verify(one, nowMs));
+    const verify = (secret: string) =>
+      verifyWith(secret, (one) => credentials?.verify(one, routed.arrivedMs));
     const [accessKey, verifier] =
       id === undefined
         ? []

@@ -70,6 +70,10 @@ export function groupOf(
       }
       return { results };
     },
+    // A store that is read-only refuses the whole group.
+    async onRefusal(tx, { keys }, context) {
+      for (const one of keys) if (!('error' in one)) await single.onRefusal?.(tx, one, context);
+    },
   };
   return group as PreparedCommand<'commitKeys', undefined>;
 }
