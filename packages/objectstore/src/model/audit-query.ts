@@ -23,12 +23,14 @@ export const MAX_AUDIT_LIMIT = 1000;
 /** The objects that a found record keeps. The tag `objects` then has their full count. */
 const MAX_FOUND_OBJECTS = 10;
 
-/** Whether the record is that of a copy whose source fits. The source is as the caller sent it. */
-function hasSource({ tags }: AuditRecord, { bucket, prefix = '' }: AuditQuery): boolean {
-  const [path] = tags?.['source']?.split('?', 1) ?? [];
-  if (path === undefined) return false;
-  const [, name, key = ''] = /^\/?([^/]*)\/(.*)$/s.exec(unescapeUrl(path)) ?? [];
-  return (bucket === undefined || name === bucket) && key.startsWith(prefix);
+/** Whether the record is that of a copy whose source fits. */
+function hasSource({ via, tags }: AuditRecord, { bucket, prefix = '' }: AuditQuery): boolean {
+  const given = tags?.['source'];
+  if (given === undefined) return false;
+  // Over S3 the source is a URL, as the caller has sent it.
+  const path = via === 's3' ? unescapeUrl(given.replace(/^\/|\?.*/gs, '')) : given;
+  const [, name, key = ''] = /^(\/[^/]+\/[^/]+|[^/]+)\/(.*)$/s.exec(path) ?? [];
+  return name !== undefined && name === (bucket ?? name) && key.startsWith(prefix);
 }
 
 /** The record with only the objects that fit, or undefined if it does not fit. */

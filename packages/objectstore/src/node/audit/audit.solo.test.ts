@@ -9,6 +9,7 @@ import { after, test } from 'node:test';
 import { eventually } from 'kontiki/testing';
 import { ObjectStore } from '../../client/object-store.js';
 import { auditLineOf } from '../../model/audit.js';
+import { matchOf } from '../../model/audit-query.js';
 import { omDefinition } from '../../om/index.js';
 import { STEPS as OZONE_STEPS } from '../../ozone/audit.js';
 import {
@@ -237,6 +238,13 @@ test('a copy and a ZIP are found by what they have read', async () => {
   const kinds = ['read', 'change'];
   assert.deepEqual(await namesFor({ prefix: 'hr/pay ü', kinds }), ['GetArchive', 'CopyObject']);
   assert.deepEqual(await namesFor({ bucket: 'loot', prefix: 'hr/', kinds }), []);
+});
+
+test("the source of a client's copy is no URL, and may be in another volume", () => {
+  const tags = { source: '/vol/b/why?%41' };
+  const record = { kind: 'change', via: 'client', api: { name: 'CopyObject', bucket: 'x' }, tags };
+  const fits = (bucket, prefix) => matchOf(record, { bucket, prefix }) !== undefined;
+  assert.deepEqual([fits('/vol/b', 'why?%41'), fits('vol', 'b/')], [true, false]);
 });
 
 test('a write that is refused for its headers is no read', async () => {
