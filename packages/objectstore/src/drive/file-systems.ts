@@ -63,7 +63,7 @@ export function queuedFileSystem(
     stat: (path) => drive.run(() => fs.stat(path)),
     isWritable: (path) => drive.run(() => fs.isWritable(path)),
     syncDirectory: (path) => change(() => fs.syncDirectory(path)),
-    freeBytes: (path) => drive.run(() => fs.freeBytes(path)),
+    freeBytes: (...args) => drive.run(() => fs.freeBytes(...args)),
     space: (path) => drive.run(() => fs.space(path)),
     deviceOf: (path) => drive.run(() => fs.deviceOf(path)),
     async tryLock(path, content) {
@@ -88,7 +88,7 @@ export function routedFileSystem(choose: (path: string) => StoreFileSystem): Sto
     stat: (path) => choose(path).stat(path),
     isWritable: (path) => choose(path).isWritable(path),
     syncDirectory: (path) => choose(path).syncDirectory(path),
-    freeBytes: (path) => choose(path).freeBytes(path),
+    freeBytes: (path, countsReserved) => choose(path).freeBytes(path, countsReserved),
     space: (path) => choose(path).space(path),
     deviceOf: (path) => choose(path).deviceOf(path),
     pin: (path) => choose(path).pin(path),

@@ -129,6 +129,19 @@ test('a start makes the files of all copies equal (O-86)', async () => {
   for (const path of paths) equal(readFileSync(path, 'utf8'), 'written');
 });
 
+test('a master key is replaced only by that of more copies', async () => {
+  using folder = temporaryFolder();
+  const { rows, disks } = await databaseIn(folder.path);
+  await rows.close();
+  const paths = disks.map((disk) => `${disk}/metadata/master.key`);
+  const afterStart = async (keys: string) => {
+    for (const [n, path] of paths.entries()) writeFileSync(path, keys[n]);
+    await (await databaseIn(folder.path, 'open')).rows.close();
+    return paths.map((path) => readFileSync(path, 'utf8')).join('');
+  };
+  deepEqual([await afterStart('xaa'), await afterStart('abc')], ['aaa', 'abc']);
+});
+
 test('a drive that has missed the founding of its node founds no second one (O-87a)', async () => {
   using folder = temporaryFolder();
   const stampBlank = (n: number): void => {

@@ -197,8 +197,11 @@ export class MirroredFileSystem implements StoreFileSystem {
   }
 
   /** The node goes on for as long as one copy has space. */
-  async freeBytes(path: string): Promise<number> {
-    return Math.max(...(await this.#askEach((place) => place.fs.freeBytes(this.#in(place, path)))));
+  async freeBytes(path: string, countsReserved?: boolean): Promise<number> {
+    const each = this.#askEach((place) =>
+      place.fs.freeBytes(this.#in(place, path), countsReserved),
+    );
+    return Math.max(...(await each));
   }
 
   space(path: string): Promise<DiskSpace> {

@@ -18,6 +18,8 @@ export type HasRecord = (place: Place) => Promise<boolean>;
 /** A unit is the folder of a Raft group, or any other name. */
 const unitOf = (name: string): string => /^\/[^/]+\/raft\/[^/]+/.exec(name)?.[0] ?? name;
 
+const MASTER_KEY = '/master.key';
+
 /** The higher rank wins, number by number. */
 type Rank = readonly number[];
 
@@ -70,6 +72,10 @@ class Comparison {
         members.map(async (place) => ({ place, rank: await this.#rankOf(place, unit) })),
       );
       const [first] = ranked.sort((a, b) => compare(b.rank, a.rank));
+      const leading = ranked.filter(({ rank }) => compare(rank, first?.rank ?? []) === 0);
+      const versions = new Set(leading.map(({ place }) => this.treeOf(place).get(unit)));
+      // A key has no checksum, and nothing could bring the right one back.
+      if (unit === MASTER_KEY && versions.size > 1) continue;
       if (first !== undefined && this.#isBrokenLog(first.place, unit, first.rank)) {
         const cause = new Error(`its ${unit.slice(1)} is damaged, as in every copy`);
         for (const place of members) if (place !== first.place) copies.drop(place, cause);
@@ -105,6 +111,10 @@ class Comparison {
     const isLost = ([name, kind]: [string, string]) => kind === UNREADABLE && isWithin(name, unit);
     if ([...tree].some(isLost)) return [-0.5];
     if (unit === '/node.json') return [Number(await this.#hasRecord(place))];
+    if (unit === MASTER_KEY) {
+      const all = this.#copies.members.map((one) => this.treeOf(one).get(unit));
+      return [all.filter((digest) => digest === tree.get(unit)).length];
+    }
     if (!unit.includes('/raft/')) return [0];
     const files = [...tree.keys()].filter((name) => isWithin(name, unit)).length;
     return [...(await rankOfGroup(place, unit)), files];

@@ -66,7 +66,13 @@ export async function treeOf(root: Root, listing: Listing = {}): Promise<Tree> {
   return tree;
 }
 
-async function digestOf({ fs, path }: Root, name: string): Promise<string> {
+/** A file that counts as unreadable is overwritten, so one error that passes must not decide. */
+async function digestOf(root: Root, name: string): Promise<string> {
+  const digest = await readDigest(root, name);
+  return digest === UNREADABLE ? await readDigest(root, name) : digest;
+}
+
+async function readDigest({ fs, path }: Root, name: string): Promise<string> {
   const hash = createHash('sha1');
   try {
     for await (const part of contentOf(fs, path + name)) hash.update(part);

@@ -124,7 +124,8 @@ function linkedFileSystem(fs: StoreFileSystem, link: FolderLink): StoreFileSyste
     stat: (path) => link.use(path, (native) => fs.stat(native)),
     isWritable: (path) => link.use(path, (native) => fs.isWritable(native)),
     syncDirectory: (path) => link.use(path, (native) => fs.syncDirectory(native)),
-    freeBytes: (path) => link.use(path, (native) => fs.freeBytes(native)),
+    freeBytes: (path, countsReserved) =>
+      link.use(path, (native) => fs.freeBytes(native, countsReserved)),
     space: (path) => link.use(path, (native) => fs.space(native)),
     // The table of mounts knows only paths.
     deviceOf: (path) => fs.deviceOf(path),

@@ -54,8 +54,6 @@ export interface ServiceRole extends Role {
 }
 
 export interface LatestBackup {
-  /** An entry of the OM's log that it has. */
-  readonly appliedIndex?: number | undefined;
   readonly createdMs: number;
   /** See `BackupHeader`. */
   readonly keyGeneration?: number | undefined;
@@ -110,7 +108,9 @@ export interface BackupStorage {
   forgetMetadataFailure(): void;
   /** The latest backup of the metadata, with the last time at which it was found to be current. */
   latest(): Promise<LatestBackup | undefined>;
-  /** Takes the backups that have come further than this entry of the OM out of the rotation. */
+  /** Whether a backup has come further than this entry of the OM's log. */
+  hasLater(appliedIndex: number): Promise<boolean>;
+  /** Takes such backups out of the rotation. */
   keepLater(appliedIndex: number): Promise<void>;
   /** Begins to read all backups. A damaged one makes the next round write a new one. */
   requestScrub(): void;

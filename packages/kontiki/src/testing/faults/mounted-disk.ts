@@ -133,10 +133,10 @@ export class MountedDisk implements VirtualFileSystem {
     return this.#look('stat', path, () => this.#inner.isWritable(path));
   }
 
-  freeBytes(path: string): Promise<number> {
+  freeBytes(path: string, countsReserved?: boolean): Promise<number> {
     const left = this.#disk.leftBytes;
     return this.#look('freeBytes', path, () =>
-      left === undefined ? this.#inner.freeBytes(path) : Promise.resolve(left),
+      left === undefined ? this.#inner.freeBytes(path, countsReserved) : Promise.resolve(left),
     );
   }
 

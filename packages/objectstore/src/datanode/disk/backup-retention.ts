@@ -35,12 +35,7 @@ export class BackupRetention {
    */
   async withoutLater(backups: StoredBackup[], appliedIndex: number): Promise<StoredBackup[]> {
     const { fs, logger } = this.#deps.environment;
-    const later: StoredBackup[] = [];
-    for (const backup of backups.filter(({ kind }) => kind === 'metadata')) {
-      // The scrub reports a header that cannot be read.
-      const header = await readBackupHeader(fs, backup.path).catch(() => undefined);
-      if ((header?.appliedIndex ?? -1) > appliedIndex) later.push(backup);
-    }
+    const later = await this.laterAmong(backups, appliedIndex);
     const firstNumber = later.at(-1)?.number ?? Number.POSITIVE_INFINITY;
     const indexes = backups.filter(({ kind, number }) => kind === 'index' && number > firstNumber);
     // The indexes go first, because after a crash only the metadata shows that they are later.
@@ -54,6 +49,17 @@ export class BackupRetention {
       logger.log('error', `${what}. ${next}`);
     }
     return backups.filter((one) => !later.includes(one) && !indexes.includes(one));
+  }
+
+  /** The backups of the metadata that have come further. One readable copy speaks for all. */
+  async laterAmong(backups: StoredBackup[], appliedIndex: number): Promise<StoredBackup[]> {
+    const numbers = new Set<number>();
+    for (const { path, number } of backups.filter(({ kind }) => kind === 'metadata')) {
+      // The scrub reports a header that cannot be read.
+      const header = await readBackupHeader(this.#deps.environment.fs, path).catch(() => undefined);
+      if ((header?.appliedIndex ?? -1) > appliedIndex) numbers.add(number);
+    }
+    return backups.filter(({ kind, number }) => kind === 'metadata' && numbers.has(number));
   }
 
   /** Ask once the backup with this number has its name. `earlier` begins with the newest. */

@@ -146,15 +146,18 @@ export class DiskBackups implements BackupStorage {
     const [latest] = (await this.#list()).filter((one) => this.#isOwn(one, 'metadata'));
     if (latest === undefined) return undefined;
     const { fs } = this.#deps.environment;
-    const header = await readBackupHeader(fs, latest.path);
-    const { createdMs, keyGeneration, copiedFrom, appliedIndex } = header;
+    const { createdMs, keyGeneration, copiedFrom } = await readBackupHeader(fs, latest.path);
     const last = this.#last.get('metadata');
     return {
       createdMs: last && latest.path.endsWith(last.name) ? last.currentMs : createdMs,
       keyGeneration,
-      appliedIndex,
       mayShareFiles: copiedFrom === undefined && (await isCheckpoint(fs, latest.path)),
     };
+  }
+
+  async hasLater(appliedIndex: number): Promise<boolean> {
+    const own = (await this.#list()).filter((one) => this.#isOwn(one, 'metadata'));
+    return (await this.#retention.laterAmong(own, appliedIndex)).length > 0;
   }
 
   async keepLater(appliedIndex: number): Promise<void> {

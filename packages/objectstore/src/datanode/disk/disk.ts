@@ -7,6 +7,7 @@
  *   stays failed, so that whatever still refers to it stops. A disk that returns is a new object.
  */
 import type { FileLock } from 'kontiki';
+import { Semaphore } from 'kontiki/internal';
 import { isTimeout, permissionAdviceFor } from '../../drive/errors.js';
 import type { HeldFolder } from '../../drive/held-folder.js';
 import { isStoreError, problemOf, StoreError, textDetailOf } from '../../model/errors.js';
@@ -52,6 +53,8 @@ export class Disk {
   deadBytes = 0;
   /** The bytes that rebuilds have read from it, with each seek counted as some more. */
   rebuildWork = 0;
+  /** Rebuilds take turns to read a batch, because reads that alternate cost a seek each. */
+  readonly rebuildTurns = new Semaphore(1);
   isReadOnly = false;
   /** The error that has made the disk read-only, if permissions have caused that error. */
   denial: unknown;

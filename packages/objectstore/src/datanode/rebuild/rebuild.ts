@@ -256,15 +256,20 @@ export class Rebuild {
 
   /** Goes through the container's blocks in a window that no source can supply (spec: O-8). */
   async #reviewUnlisted(work: Work, from: number, { to, supplies }: Window): Promise<void> {
-    const { environment } = this.#deps;
+    const { environment, containers } = this.#deps;
     const { container, terms } = work;
     const dropped: Block[] = [];
     for await (const block of container.blocks(from, to)) {
       if (supplies.has(block.localId)) continue;
       if (block.commitSequenceId <= terms.deletedUpTo) dropped.push(block);
       else if (await this.#keep(work, block)) continue;
-      else if (terms.isListComplete) dropped.push(block);
-      else this.#lost.push(block.localId);
+      else if (!terms.isListComplete) this.#lost.push(block.localId);
+      else {
+        // A read error proves no loss, so the bytes stay for the operator.
+        const isDamaged = await work.refill.isDamagedFrom(block, 0);
+        if (!isDamaged) await containers.orphans.displace(container, block.localId);
+        dropped.push(block);
+      }
     }
     const localIds = dropped.map(({ localId }) => localId);
     await container.withChangeable(localIds, [], () =>

@@ -51,8 +51,12 @@ export class StripeReader {
       end,
       known: new Map(),
     }));
-    const bySource = [...rangesOf(stripes).values()].map(runsOf);
-    const total = bySource.flat().reduce((sum, { start, end }) => sum + end - start, 0);
+    const bySource = [...rangesOf(stripes)].map(([{ disk }, ranges]) => ({
+      disk,
+      runs: runsOf(ranges),
+    }));
+    const all = bySource.flatMap(({ runs }) => runs);
+    const total = all.reduce((sum, { start, end }) => sum + end - start, 0);
     if (this.#buffer.length < total) this.#buffer = Buffer.allocUnsafeSlow(Math.ceil(1.25 * total));
     const packs = packsOf(batch);
     let used = 0;
@@ -66,7 +70,11 @@ export class StripeReader {
           range.take(bytes.subarray(range.start - start, range.end - start));
       }
     };
-    await allFinished(bySource.map(readInOrder));
+    await allFinished(
+      bySource.map(
+        ({ disk, runs }) => disk?.rebuildTurns.run(() => readInOrder(runs)) ?? readInOrder(runs),
+      ),
+    );
     return stripes;
   }
 }

@@ -218,7 +218,9 @@ export class ContainerSet {
     { origin, shard }: Pick<ContainerRow, 'origin' | 'shard'> = {},
   ): Container {
     const { fs, index, runtime } = this.#environment;
-    const disk = shard ? this.shards.chooseDisk(shard, this.disks.lasting) : this.chooseDisk();
+    const disk = shard
+      ? this.shards.chooseDisk(shard, this.disks.lasting, this.orphans.homes)
+      : this.chooseDisk();
     if (shard !== undefined) index.write((tx) => markCoded(tx, INDEX_FORMAT.name));
     const { lastPack, removed } = (disk && this.orphans.claim(disk, id)) ?? {};
     const row: ContainerRow = {

@@ -86,8 +86,11 @@ export class Shards {
     return this.#counts.size === 0 ? undefined : parity;
   }
 
-  /** A full disk is passed over only for one whose loss the code would still survive. */
-  chooseDisk(shard: ShardOf, disks: readonly Disk[]): Disk | undefined {
+  /**
+   * A full disk is passed over only for one whose loss the code would still survive. A disk among
+   * `homes` looks empty, but is about to get its own shards back, which a new one could crowd out.
+   */
+  chooseDisk(shard: ShardOf, disks: readonly Disk[], homes?: ReadonlySet<Disk>): Disk | undefined {
     const domainOf = namerOf(disks);
     const count = (disk: Disk): number => this.#countIn(domainOf, disk, shard);
     const ranked = disks.toSorted(
@@ -95,6 +98,7 @@ export class Shards {
         count(a) - count(b) ||
         this.#countIn(itself, a, shard) - this.#countIn(itself, b, shard) ||
         Number(b.isPrompt) - Number(a.isPrompt) ||
+        Number(homes?.has(a) === true) - Number(homes?.has(b) === true) ||
         b.freeBytes - a.freeBytes,
     );
     return ranked.find((disk) => disk.freeBytes > 0 && count(disk) < shard.m) ?? ranked[0];

@@ -58,10 +58,10 @@ export async function storeOwnBackup(
 export async function keepLaterBackups(
   context: Member & Pick<BackupContext, 'backups'>,
 ): Promise<void> {
-  const { appliedIndex } = (await context.backups.latest()) ?? {};
-  if (appliedIndex === undefined) return;
-  if (appliedIndex <= (await appliedAt(context, 'om', context.node.address))) return;
-  await context.backups.keepLater(await catchUp(context, 'om'));
+  const { backups, node } = context;
+  if (!(await backups.hasLater(await appliedAt(context, 'om', node.address)))) return;
+  // In a cluster, the other members may have the entries that this one lacks.
+  await backups.keepLater(await catchUp(context, 'om'));
 }
 
 function ownDatabase(context: BackupContext, name: OwnDatabase['name']): OwnDatabase {

@@ -77,9 +77,12 @@ export async function findRemains(search: Search): Promise<Remains> {
   else if (source === 'backup') {
     backup = await newestBackup(reading, { ...where, kind: 'metadata' }, reject);
   }
+  // The node's own index was put back with its metadata, and lacks the blocks of the later keys.
+  const laterIndex =
+    from === undefined ? undefined : await laterIndexOf(reading, { ...where, path: from }, reject);
   const node = identify(
     search,
-    indexBackup ?? (await newestHeader(fs, disks.paths, 'index')),
+    laterIndex ?? indexBackup ?? (await newestHeader(fs, disks.paths, 'index')),
     backup ?? (await newestHeader(fs, disks.paths, 'metadata')),
     disks,
   );
@@ -92,9 +95,6 @@ export async function findRemains(search: Search): Promise<Remains> {
     disks: disks.paths,
   });
   if (backup !== undefined) checkSameStore(backup, node);
-  // The node's own index was put back with its metadata, and lacks the blocks of the later keys.
-  const laterIndex =
-    from === undefined ? undefined : await laterIndexOf(reading, disks.paths, resolve(from));
   const formers = [node.cluster, ...(backup ? [backup.cluster] : [])];
   const addresses = [
     ...formers.flatMap(({ om, scm }) => [...om, ...scm]),

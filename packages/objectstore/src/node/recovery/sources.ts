@@ -41,7 +41,16 @@ export async function newestBackup(
   onSkipped: (why: string) => void,
 ): Promise<Source | undefined> {
   const all = await listBackups(reading.mirror.fileSystem, disks);
-  for (const { path } of all.filter((one) => one.kind === kind)) {
+  const ofKind = all.filter((one) => one.kind === kind);
+  return await firstIntact(reading, ofKind, onSkipped);
+}
+
+async function firstIntact(
+  reading: Reading,
+  backups: readonly { readonly path: string }[],
+  onSkipped: (why: string) => void,
+): Promise<Source | undefined> {
+  for (const { path } of backups) {
     try {
       return { path, ...(await verifiedHeader(reading, path)) };
     } catch (error) {
@@ -76,18 +85,22 @@ export async function namedBackup(reading: Reading, path: string): Promise<Sourc
   throw new StoreError('InvalidArgument', `${path} is the backup of a block index. ${next}`);
 }
 
-/** The block index that was kept together with this backup, if that has left the rotation. */
+/**
+ * The block index that was kept together with this backup, if that has left the rotation: the first
+ * one after it, or else the last one before it, since a round skips an index that is unchanged.
+ */
 export async function laterIndexOf(
   reading: Reading,
-  disks: readonly string[],
-  path: string,
+  { disks, path }: { readonly disks: readonly string[]; readonly path: string },
+  onSkipped: (why: string) => void,
 ): Promise<Source | undefined> {
   const all = await listBackups(reading.mirror.fileSystem, disks, LATER);
   const named = all.find((one) => basename(one.path) === basename(path));
-  const [first] = all
-    .filter(({ kind, number }) => kind === 'index' && number > (named?.number ?? Infinity))
-    .slice(-1);
-  return first && { path: first.path, ...(await verifiedHeader(reading, first.path)) };
+  if (named === undefined) return undefined;
+  const own = all.filter(({ kind, cluster }) => kind === 'index' && cluster === named.cluster);
+  const after = own.filter(({ number }) => number > named.number).reverse();
+  const before = own.filter(({ number }) => number < named.number);
+  return await firstIntact(reading, [...after, ...before], onSkipped);
 }
 
 /** How far a database in a backup has come: the entry of a log, or the flush of a block index. */
