@@ -6,12 +6,12 @@ import { check } from '#src/testing/sim/invariants/violation.js';
 import { filesOf, SHORT_LOG, type Stage } from './stage.js';
 
 /** `last` refers to an object of the list, and later to one that was only once shared. */
-const bankWith = (fee: () => number) =>
+const bankWith = (fee: (index: number) => number) =>
   defineStateMachine({
     initial: () => ({ cents: 0, list: [{ n: 0 }, { n: 1 }], last: { n: 0 } }),
     commands: {
-      add(state) {
-        state.cents += 10 - fee();
+      add(state, _: undefined, { index }) {
+        state.cents += 10 - fee(index);
         state.list = [...state.list.slice(-3), { n: state.cents }];
         state.last = state.list[1]!;
       },
@@ -71,7 +71,11 @@ async function restartsWithoutAlarm(stage: Stage): Promise<void> {
 /** Exactly the members that differ are named while writes go on, and a resync loses no write. */
 export async function digests(stage: Stage): Promise<void> {
   const fees: Record<string, number> = {};
-  await stage.start((id, context) => bankWith(() => fees[id] ?? 0).create(context), SHORT_LOG);
+  // The wrong members must begin at the same entry, or the first of them would be outvoted.
+  let firstIndex = 0;
+  const feeOf = (id: string, index: number) => (index < firstIndex ? 0 : (fees[id] ?? 0));
+  const create = (id, context) => bankWith((index) => feeOf(id, index)).create(context);
+  await stage.start(create, SHORT_LOG);
   const client = stage.client();
   let writes = 0;
   const write = () =>
@@ -86,6 +90,7 @@ export async function digests(stage: Stage): Promise<void> {
   const leader = await stage.whenLed();
   const wrong = stage.othersThan(leader).slice(stage.random.below(2));
   const link = stage.world.network.link(leader.host, wrong[0]!.host);
+  firstIndex = leader.division!.commitIndex + 1;
   for (const [i, { id }] of wrong.entries()) fees[id] = 1 + 1000 * i;
   await stage.sleep(1500);
   for (const { id } of wrong) fees[id] = 0;

@@ -131,7 +131,8 @@ export async function differingOutcomes(stage: Stage): Promise<void> {
     'safe replacement',
     () => `${wrong.id} ${wasReplaced(wrong) ? 'has' : 'has not'} replaced its state`,
   );
-  if (wrong === leader) {
+  // A member that replays the entry from its log, with its corrected code, needs no resync.
+  if (wrong === leader && !isReady(wrong)) {
     const { id } = await stage.whenLed();
     await stage.settle('the resync', wrong.division!.replaceState(id, 0));
   }
