@@ -108,7 +108,7 @@ export const GRPC_KEYS = defineKeys('grpc', {
   'raft.grpc.server.log.appender.connections': int(
     '1',
     'Connections for appends from one server to another; each group stays on one of them. When ' +
-      'not set, up to 8 connections follow the load.',
+      'not set, up to 4 connections follow the load.',
     { ...CONNECTIONS, alias: 'raft.grpc.server.log-appender.connections' },
   ),
   'raft.grpc.server.log-appender.connections': int(

@@ -1,4 +1,5 @@
 import { type Loan, loanOf } from '../../common/loans.js';
+import type { Timers } from '../../common/runtime.js';
 import { copyInto } from '../../runtime/copy-into.js';
 import { allocateShared } from '../../runtime/page-aligned.js';
 import { BufferPool, roundedCapacity } from '../buffer-pool.js';
@@ -21,6 +22,8 @@ interface Slab extends Lease {
 
 /** The maximum total size of the free slabs that are kept for reuse. */
 const KEPT_BYTES = 32 * 1_024 * 1_024;
+/** The same with timers, which free the slabs that stay unused. */
+const SWEPT_BYTES = 128 * 1_024 * 1_024;
 const SLAB_BYTES_MIN = 16 * 1_024;
 
 /**
@@ -32,12 +35,17 @@ const SLAB_BYTES_MIN = 16 * 1_024;
 export class SlabPool {
   readonly #inUse = new Map<number, Slab>();
   readonly #bySource = new WeakMap<ArrayBufferLike, Slab>();
-  readonly #buffers = new BufferPool({
-    capacityFor: (length) => roundedCapacity(Math.max(length, SLAB_BYTES_MIN)),
-    allocate: allocateShared,
-    idleBytesMax: KEPT_BYTES,
-  });
+  readonly #buffers: BufferPool;
   #nextId = 1;
+
+  constructor(timers?: Timers) {
+    this.#buffers = new BufferPool({
+      capacityFor: (length) => roundedCapacity(Math.max(length, SLAB_BYTES_MIN)),
+      allocate: allocateShared,
+      idleBytesMax: timers === undefined ? KEPT_BYTES : SWEPT_BYTES,
+      ...(timers && { timers }),
+    });
+  }
 
   /** The number of slabs that threads read from. */
   get inUse(): number {

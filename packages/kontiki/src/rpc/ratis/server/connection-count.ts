@@ -1,7 +1,10 @@
 import type { ChannelLoad } from '../../transport.js';
 
-/** The most connections to one peer that a leader opens by itself. */
-export const CONNECTIONS_MAX = 8;
+/**
+ * The most connections to one peer that a leader opens by itself. With more, fewer entries share a
+ * request, and the main threads, which are the next limit, get more work for each byte.
+ */
+export const CONNECTIONS_MAX = 4;
 
 export interface ConnectionFacts {
   /** Undefined for a connection on the main thread. */

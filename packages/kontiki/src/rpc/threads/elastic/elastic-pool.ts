@@ -196,7 +196,7 @@ export class ElasticPool implements MemberPool {
   }
 
   #startThread(): ThreadLink {
-    this.#slabs ??= new SlabPool();
+    this.#slabs ??= new SlabPool(this.runtime.timers);
     const link: ThreadLink = new ThreadLink({
       name: `rpc-io-${this.#startedCount++}`,
       runtime: this.runtime,

@@ -12,6 +12,9 @@ import { type Bound, ThreadListener } from '../thread-listener.js';
 import { type HomeSocket, type ListenerEvents, MovablePort } from './movable-port.js';
 import type { Flow, MovableContext, PoolMember } from './pool-member.js';
 
+/** The window with which the connections of a thread begin, unless the window is set. */
+const THREAD_WINDOW_BYTES = 4 * 1_024 * 1_024;
+
 /** A gRPC server on a `MovablePort`. */
 export class MovableServer implements RpcServer, PoolMember {
   readonly #home: GrpcServer;
@@ -130,7 +133,17 @@ export class MovableServer implements RpcServer, PoolMember {
     const { tls, limits, inboundMemoryBytes: allBytes = INBOUND_MEMORY_BYTES } = this.#options;
     const leastBytes = Math.min(allBytes, 4 * limits.maxInboundMessageBytes);
     const inboundMemoryBytes = Math.max(leastBytes, allBytes / this.#context.pool.threadsMax);
-    return { ...this.#options, tls: tls && portable(tls), inboundMemoryBytes };
+    // A busy thread reads its sockets seldom, which the shortest round trip does not show.
+    const leastWindowBytes = Math.min(THREAD_WINDOW_BYTES, Math.floor(inboundMemoryBytes / 64));
+    const flowControlWindowBytes = limits.growsWindow
+      ? Math.max(limits.flowControlWindowBytes, leastWindowBytes)
+      : limits.flowControlWindowBytes;
+    return {
+      ...this.#options,
+      tls: tls && portable(tls),
+      limits: { ...limits, flowControlWindowBytes },
+      inboundMemoryBytes,
+    };
   }
 
   /** The limit holds for the port, so the threads that accept share what is left of it. */
