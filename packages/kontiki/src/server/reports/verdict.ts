@@ -99,7 +99,8 @@ export function findingsOf(
         index: Math.max(index, known?.index ?? index),
         hasLed: hasLed || known?.hasLed === true,
       });
-    } else if (known?.index === index) {
+    } else if (known?.index === index || isNewer) {
+      // After the newer members are outvoted, no majority is left that could end a dispute.
       disputed.delete(memberId);
       outcomes.delete(memberId);
     }
