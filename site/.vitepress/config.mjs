@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { defineConfig } from 'vitepress';
 import { REPOSITORY } from '../../scripts/lib/files.mjs';
+import { anchorOf } from '../../scripts/lib/store-reference/markdown.mjs';
 import { sidebarsOf } from '../lib/navigation.mjs';
 
 const SITE = join(REPOSITORY, 'site');
@@ -30,6 +31,8 @@ export default defineConfig({
   cacheDir: join(SITE, 'build-cache'),
   // Dead links are looked for in the built pages, with the parts of pages that they name.
   ignoreDeadLinks: true,
+  // The pages are also read on GitHub, so a heading has the same anchor in both places.
+  markdown: { anchor: { slugify: anchorOf } },
   transformPageData: ({ relativePath, frontmatter }) => {
     if (WIDE_PAGES.includes(relativePath)) frontmatter.aside = false;
   },
