@@ -23,6 +23,7 @@ const TITLES = new Map([
   ['server-exchanges', 'Messages between servers'],
   ['mixed-group', 'Mixed groups'],
   ['data-streams', 'Data streams'],
+  ['moving-threads', 'I/O threads that start and end'],
   ['netty-rpc', 'Netty RPC'],
   ['five-members', 'Mixed groups of five'],
   ['mixed-changes', 'Membership changes in mixed groups'],
