@@ -5,6 +5,7 @@ import { type KeyCommit, MAX_GROUP_KEYS } from '../rpc/api/om-api.js';
 import { omDefinition } from './definition.js';
 import { allBlocks, newBucket, refused, stillOm, written } from './fixture.test-support.js';
 import { type LocalOm, localOm } from './local-om.test-support.js';
+import { SITE_ROLE } from './state/site-tables.js';
 
 const EMPTY = { size: 0, blocks: [] };
 
@@ -47,6 +48,20 @@ test('a refusal undoes only its own key, and frees only its own block (O-38)', a
     [b],
   );
   assert.deepEqual(new Set((await allBlocks(om)).map(({ localId }) => localId)), new Set([a, c]));
+});
+
+test('a store that has become read-only frees the blocks of a refused group', async () => {
+  const om = await stillOm({ deletionGraceMs: 1 });
+  const bucket = await newBucket(om);
+  const key = { ...bucket.ref, key: 'late', owner: 'ann', etag: '', data: await written(om, 10) };
+  await om.database.write((tx) => tx.put(SITE_ROLE, '', 'retired'));
+  await refused(outcomesOf(om, [key]), 'AccessDenied');
+  om.advance(1000);
+  await om.maintain();
+  assert.deepEqual(
+    om.scm.deleted.map(({ localId }) => localId),
+    [key.data.blocks[0]!.localId],
+  );
 });
 
 test('a malformed key fails alone (O-38a)', async () => {

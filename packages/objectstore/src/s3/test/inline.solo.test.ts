@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { after, test } from 'node:test';
+import { nodeRuntime } from 'kontiki';
 import { inlineOf } from '../../model/inline.js';
 import { S3_VOLUME } from '../../model/namespace.js';
 import { CURRENT, type OmClient, type WrittenData } from '../../rpc/api/om-api.js';
@@ -143,6 +144,26 @@ for (const bytes of [1, 20_000, 1024 * 1024]) {
     assert.deepEqual(await bytesAt(`${bucket}/c`), body);
   });
 }
+
+test('a PUT that begins again keeps the time at which it has arrived (O-36a)', async () => {
+  const bucket = await store.bucket();
+  const real = nodeRuntime();
+  let [stepMs, offsetMs] = [0, 0];
+  const clock = { nowMs: () => real.clock.nowMs(), wallTimeMs: () => Date.now() + offsetMs };
+  const om = {
+    call(method, args, options) {
+      offsetMs = stepMs;
+      return store.om.call(method, args, options);
+    },
+  } as OmClient;
+  await using gateway = await store.gateway({ om, runtime: { ...real, clock } });
+  await gateway.client.put(`${bucket}/a`, 'first');
+  await store.alice.put(`${bucket}?versioning`, versioning('Enabled'));
+  // The body has taken longer than a signature is valid.
+  stepMs = 20 * 60_000;
+  await gateway.client.put(`${bucket}/b`, 'second');
+  assert.equal(`${await bytesAt(`${bucket}/b`)}`, 'second');
+});
 
 test('a wrong body is judged by a new lookup, and is not read again (O-36a)', async () => {
   const [bucket, body] = [await store.bucket(), randomBytes(100_000)];
