@@ -142,7 +142,7 @@ export class DiskSpace {
     const index = this.#options.committedIndex();
     // In this order, a checkpoint between the two makes the space look smaller, and not larger.
     const fileBytes = (await fs.stat(path)).sizeBytes;
-    const freeBytes = await fs.freeBytes(dirname(path));
+    const freeBytes = await fs.freeBytes(dirname(path), true);
     if (this.#isClosed) return;
     const { totalBytes, unusedBytes } = sizes();
     const reserveBytes = reserveOf(totalBytes);

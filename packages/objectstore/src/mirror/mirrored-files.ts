@@ -197,10 +197,8 @@ export class MirroredFileSystem implements StoreFileSystem {
   }
 
   /** The node goes on for as long as one copy has space. */
-  async freeBytes(path: string, countsReserved?: boolean): Promise<number> {
-    const each = this.#askEach((place) =>
-      place.fs.freeBytes(this.#in(place, path), countsReserved),
-    );
+  async freeBytes(path: string, skipsReserved?: boolean): Promise<number> {
+    const each = this.#askEach((place) => place.fs.freeBytes(this.#in(place, path), skipsReserved));
     return Math.max(...(await each));
   }
 

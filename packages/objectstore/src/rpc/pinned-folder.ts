@@ -124,8 +124,8 @@ function linkedFileSystem(fs: StoreFileSystem, link: FolderLink): StoreFileSyste
     stat: (path) => link.use(path, (native) => fs.stat(native)),
     isWritable: (path) => link.use(path, (native) => fs.isWritable(native)),
     syncDirectory: (path) => link.use(path, (native) => fs.syncDirectory(native)),
-    freeBytes: (path, countsReserved) =>
-      link.use(path, (native) => fs.freeBytes(native, countsReserved)),
+    freeBytes: (path, skipsReserved) =>
+      link.use(path, (native) => fs.freeBytes(native, skipsReserved)),
     space: (path) => link.use(path, (native) => fs.space(native)),
     // The table of mounts knows only paths.
     deviceOf: (path) => fs.deviceOf(path),

@@ -10,6 +10,6 @@ const skip = reservedBytes < 2 ** 30 && 'the file system reserves too little for
 
 test('blocks that are reserved for root count as free only on request', { skip }, async () => {
   const fs = nodeFileSystem();
-  const [own, all] = await Promise.all([fs.freeBytes(tmpdir()), fs.freeBytes(tmpdir(), true)]);
+  const [all, own] = await Promise.all([fs.freeBytes(tmpdir()), fs.freeBytes(tmpdir(), true)]);
   assert.equal(Math.round((all - own) / reservedBytes), 1);
 });

@@ -246,9 +246,9 @@ class NodeFileSystem implements VirtualFileSystem {
     if (process.platform !== 'win32') await this.#directories.sync(path);
   }
 
-  async freeBytes(path: string, countsReserved = false): Promise<number> {
+  async freeBytes(path: string, skipsReserved = false): Promise<number> {
     const { freeBytes, availableBytes } = await readDiskSpace(path);
-    return countsReserved ? freeBytes : availableBytes;
+    return skipsReserved ? availableBytes : freeBytes;
   }
 
   tryLock(path: string, content: string): Promise<FileLock | undefined> {

@@ -57,8 +57,8 @@ export interface VirtualFileSystem {
   isWritable(path: string): Promise<boolean>;
   /** Makes creations, renames and removals in the directory durable. */
   syncDirectory(path: string): Promise<void>;
-  /** Free bytes. Blocks that are reserved for root are among them only with `countsReserved`. */
-  freeBytes(path: string, countsReserved?: boolean): Promise<number>;
+  /** Free bytes. Blocks that are reserved for root are among them, except with `skipsReserved`. */
+  freeBytes(path: string, skipsReserved?: boolean): Promise<number>;
   /**
    * Takes the lock and writes `content` at the start of the file; returns undefined if the lock is
    * already held.

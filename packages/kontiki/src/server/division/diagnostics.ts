@@ -63,7 +63,7 @@ export async function diagnosticsOf(
   try {
     // Make no more calls to a hung disk: each one blocks a thread.
     if (await storage.isHealthy()) {
-      values['freeBytes'] = await fileSystem.freeBytes(storage.rootDirectory);
+      values['freeBytes'] = await fileSystem.freeBytes(storage.rootDirectory, true);
       for (const { memberId, index } of members?.verdict?.outcomes ?? []) {
         const entry = await readEntry(index);
         if (entry?.kind !== EntryKind.STATE_MACHINE) continue;

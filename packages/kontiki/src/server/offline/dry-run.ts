@@ -92,8 +92,8 @@ export class DryRunFileSystem implements VirtualFileSystem {
 
   async syncDirectory(_path: string): Promise<void> {}
 
-  freeBytes(path: string, countsReserved?: boolean): Promise<number> {
-    return this.#fs.freeBytes(path, countsReserved);
+  freeBytes(path: string, skipsReserved?: boolean): Promise<number> {
+    return this.#fs.freeBytes(path, skipsReserved);
   }
 
   async tryLock(_path: string, _content: string): Promise<FileLock> {

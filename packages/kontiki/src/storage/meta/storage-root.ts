@@ -304,8 +304,7 @@ export class StorageRoot implements RaftStorage {
 
   async #checkSpace(): Promise<void> {
     const { rootDirectory, freeSpaceMinBytes } = this.#options;
-    // The setting means what it does in Ratis (spec: storage 1.1).
-    if ((await this.#fs.freeBytes(rootDirectory, true)) >= freeSpaceMinBytes) return;
+    if ((await this.#fs.freeBytes(rootDirectory)) >= freeSpaceMinBytes) return;
     throw new NoSpaceError(
       `less than ${freeSpaceMinBytes} bytes are free at ${rootDirectory}: free space, ` +
         'or lower raft.server.storage.free-space.min',

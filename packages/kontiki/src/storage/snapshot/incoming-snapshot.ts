@@ -135,7 +135,7 @@ export class IncomingSnapshot {
   async #requireSpace({ filename, totalSizeBytes }: FileChunk): Promise<void> {
     if (totalSizeBytes < CHECKED_BYTES) return;
     const neededBytes = totalSizeBytes + Math.min(SPARE_BYTES, totalSizeBytes);
-    const freeBytes = await this.#options.fs.freeBytes(this.directory);
+    const freeBytes = await this.#options.fs.freeBytes(this.directory, true);
     if (freeBytes >= neededBytes) return;
     throw new NoSpaceError(
       `${filename} of the leader's snapshot needs ${neededBytes} bytes of free space beside the ` +

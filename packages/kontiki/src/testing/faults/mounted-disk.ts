@@ -133,10 +133,10 @@ export class MountedDisk implements VirtualFileSystem {
     return this.#look('stat', path, () => this.#inner.isWritable(path));
   }
 
-  freeBytes(path: string, countsReserved?: boolean): Promise<number> {
+  freeBytes(path: string, skipsReserved?: boolean): Promise<number> {
     const left = this.#disk.leftBytes;
     return this.#look('freeBytes', path, () =>
-      left === undefined ? this.#inner.freeBytes(path, countsReserved) : Promise.resolve(left),
+      left === undefined ? this.#inner.freeBytes(path, skipsReserved) : Promise.resolve(left),
     );
   }
 

@@ -67,7 +67,7 @@ export class ThreadDrives {
       }
     };
     return {
-      fileSystem: { open, freeBytes: (path) => this.at(path).freeBytes(path) },
+      fileSystem: { open, freeBytes: (path, skips) => this.at(path).freeBytes(path, skips) },
       get directory() {
         return conditions().spoolDirectory;
       },

@@ -72,7 +72,7 @@ export class Spool {
     try {
       if (this.#allSlots.used > this.#maxSlots) throw new Error('s3.maxSpoolBytes is reached');
       if (slot.index >= this.#checkedSlots) {
-        if ((await fileSystem.freeBytes(directory)) < reserveBeside(this.usedBytes))
+        if ((await fileSystem.freeBytes(directory, true)) < reserveBeside(this.usedBytes))
           throw new Error('the disk is nearly full');
         this.#checkedSlots = slot.index + SLOTS_PER_CHECK;
       }
