@@ -174,8 +174,8 @@ export const STORY_MUTANTS: readonly Mutant[] = [
     consequence: 'the wrong member is blamed',
     story: 'digests',
     source: 'server/reports/verdict.ts',
-    from: '=== digest).length > voters.length / 2',
-    to: '=== digest).length > 0',
+    from: 'agreeing.length > voters.length / 2',
+    to: 'agreeing.length > 0',
   },
   {
     title: 'delete the state that a resync replaces',
