@@ -273,12 +273,18 @@ export class ContainerSet {
     this.#containers.delete(container.id);
   }
 
-  /** Its row lets the folder go that it has replaced. The next start looks at such a row again. */
+  /**
+   * Its row lets a folder go: the one that it has replaced, or its own on a disk that is away. The
+   * next start looks at such a row again.
+   */
   #explainsFolder({ id, row }: Container): boolean {
-    const { replacedDiskId: diskId } = row;
-    if (diskId === undefined || !row.wasEmptied) return false;
-    const disk = this.disks.find(diskId);
-    return disk ? this.orphans.disksWith(id).includes(disk) : !this.disks.isReplaced(diskId);
+    const { disks, orphans } = this;
+    const isAway = (diskId: string | undefined): boolean =>
+      diskId !== undefined && disks.find(diskId) === undefined && !disks.isReplaced(diskId);
+    const hasReplaced = orphans.disksWith(id).some((disk) => disk.id === row.replacedDiskId);
+    return (
+      row.wasEmptied === true && (hasReplaced || [row.diskId, row.replacedDiskId].some(isAway))
+    );
   }
 
   /** Removes the files and the blocks of a container that is no replica any more. */
