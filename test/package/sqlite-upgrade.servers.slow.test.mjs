@@ -29,6 +29,7 @@ const ENTRY = 'packages/kontiki/dist/sqlite/index.js';
 const sourceOf = (home) => `
   import { defineSqliteMachine } from '${pathToFileURL(home)}/${ENTRY}';
   export default defineSqliteMachine({
+    driver: 'node:sqlite',
     initial: (db) => db.exec('CREATE TABLE orders (id INTEGER PRIMARY KEY, name TEXT UNIQUE)'),
     commands: {
       add: (db, name) => db.get('INSERT INTO orders (name) VALUES (?) RETURNING id', name).id,
