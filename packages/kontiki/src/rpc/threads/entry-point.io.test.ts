@@ -58,7 +58,7 @@ for (const [format, file] of [
     await build({ ...options, stdin: { contents, resolveDir }, format, outfile });
     await assert.rejects(
       promisify(execFile)(process.execPath, [outfile]),
-      /ConfigurationError: .*raft\.grpc\.client\.worker-group\.size.*leave kontiki out of the bundle/,
+      /ConfigurationError: raft\.grpc\.client\.worker-group\.size .*out of the bundle/,
     );
   });
 }
