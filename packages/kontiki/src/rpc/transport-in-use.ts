@@ -7,7 +7,7 @@ import { RenewableTls } from './renewable-tls.js';
 import { checkDefaultTransport, usesNetty } from './rpc-type.js';
 import { sharedPool } from './threads/elastic/elastic-pool.js';
 import { ThreadedTransport } from './threads/index.js';
-import { fixedThreads } from './threads/thread-files.js';
+import { checkThreadFiles } from './threads/thread-files.js';
 import type { NamedSlots } from './tls/slots.js';
 import type { RpcTransport } from './transport.js';
 
@@ -59,17 +59,17 @@ export function transportInUse(
     };
   }
   checkDefaultTransport(properties);
+  checkThreadFiles(properties, 'raft.grpc.client.worker-group.size');
+  checkThreadFiles(properties, 'raft.grpc.server.worker-group.size');
   const clients = !isSet(properties, 'raft.grpc.client.worker-group.size');
   const servers = !isSet(properties, 'raft.grpc.server.worker-group.size');
-  const clientThreads = fixedThreads(properties, 'raft.grpc.client.worker-group.size');
-  const serverThreads = fixedThreads(properties, 'raft.grpc.server.worker-group.size');
   const pool = clients || servers ? sharedPool() : undefined;
   const heartbeatMs = properties.get('raft.server.rpc.timeout.min') / 2;
   const transport = new ThreadedTransport({
     ...context,
     elastic: pool && { pool, clients, servers, pauseMsMax: heartbeatMs },
-    clientThreads,
-    serverThreads,
+    clientThreads: properties.get('raft.grpc.client.worker-group.size'),
+    serverThreads: properties.get('raft.grpc.server.worker-group.size'),
     standInMs: heartbeatMs,
   });
   const renewable = new RenewableTls(transport);

@@ -4,7 +4,7 @@ import { isSet } from '../../config/is-set.js';
 import type { RaftProperties } from '../../config/raft-properties.js';
 import { canShareSockets } from '../threads/accepting.js';
 import { sharedPool } from '../threads/elastic/elastic-pool.js';
-import { fixedThreads } from '../threads/thread-files.js';
+import { checkThreadFiles } from '../threads/thread-files.js';
 import type { TlsOptions } from '../transport.js';
 import { ElasticStreamTransport } from './elastic/elastic-transport.js';
 import { SocketTransport } from './socket-transport.js';
@@ -59,8 +59,12 @@ export function openTransport(options: OpenTransportOptions): OwnedStreamTranspo
 /** The transport for the directions whose number of threads does not follow the load. */
 function fixedTransport(options: OpenTransportOptions): OwnedStreamTransport {
   const { properties, tls, runtime, logger } = options;
-  const clientThreads = fixedThreads(properties, CLIENT_GROUP);
-  const serverThreads = options.listens ? fixedThreads(properties, SERVER_GROUP) : 0;
+  checkThreadFiles(properties, CLIENT_GROUP);
+  if (options.listens) checkThreadFiles(properties, SERVER_GROUP);
+  const clientThreads = properties.get('raft.netty.dataStream.client.worker-group.size') ?? 0;
+  const serverThreads = options.listens
+    ? properties.get('raft.netty.dataStream.server.worker-group.size')
+    : 0;
   if (clientThreads + serverThreads === 0) return new SocketTransport({ tls, runtime, logger });
   const isShared = properties.get('raft.netty.dataStream.client.worker-group.share');
   return new ThreadTransport({

@@ -11,12 +11,12 @@ function hasThreadFiles(): boolean {
 }
 
 /**
- * The number of fixed threads that a setting asks for. A bundle lacks the files that these threads
- * run. It is refused here, because a client's thread starts only with its first connection.
+ * Throws if a setting asks for fixed threads whose files are missing, as in a bundle. That is
+ * checked at startup, because a client's thread starts only with its first connection.
  */
-export function fixedThreads(properties: RaftProperties, key: GroupKey): number {
+export function checkThreadFiles(properties: RaftProperties, key: GroupKey): void {
   const count = properties.get(key) ?? 0;
-  if (count === 0 || hasThreadFiles()) return count;
+  if (count === 0 || hasThreadFiles()) return;
   throw new ConfigurationError(
     key,
     `${key} is ${count}, but the files of the I/O threads are missing, as in a bundle. Remove ` +
