@@ -277,7 +277,7 @@ export class Database {
   /** A failure has reached `onFailure` by the time the promise rejects. */
   readonly #flushInBackground = (): void => void this.flush().catch(() => undefined);
 
-  /** It asks again each second whether the changes may wait, since a copy can fail at any time. */
+  /** Checks each second whether the flush may still wait, since a metadata copy can fail. */
   #flushLater(waitedMs: number): void {
     const { runtime, storage } = this.#options;
     const onDue = (): void => {

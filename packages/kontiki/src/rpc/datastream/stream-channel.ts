@@ -45,7 +45,7 @@ export class StreamChannel {
   /** When the first packet since the last reply was sent. */
   #awaitedSinceMs = NEVER;
   #unwritten = 0;
-  /** Those of them that have data. */
+  /** The number of unwritten packets that carry data. */
   #unwrittenData = 0;
   #progressMs = 0;
   #failures = 0;

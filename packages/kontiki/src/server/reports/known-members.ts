@@ -34,7 +34,7 @@ export interface KnownMembersDependencies {
   readonly engine: Pick<RaftEngine, 'configuration'>;
 }
 
-/** Of a typed state machine, by its label. NaN for other code. */
+/** The version of a typed state machine, read from its label. NaN for other code. */
 const versionOf = (code: CodeInfo | undefined): number =>
   Number(/^version (\d+)/.exec(code?.label ?? '')?.[1]);
 

@@ -274,8 +274,9 @@ export class ContainerSet {
   }
 
   /**
-   * Its row lets a folder go: the one that it has replaced, or its own on a disk that is away. The
-   * next start looks at such a row again.
+   * Whether the row of a deleted container must stay, as the proof that a folder may be removed:
+   * the folder that it has replaced, or its own on a disk that is away. The next startup checks
+   * such a row again.
    */
   #explainsFolder({ id, row }: Container): boolean {
     const { disks, orphans } = this;
