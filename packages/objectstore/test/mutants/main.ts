@@ -22,6 +22,9 @@ interface Options {
   readonly shrink?: true;
 }
 
+/** Up to this many mutants of one occasion, a seed's run without a mutant may not be needed. */
+const FEW_MUTANTS = 2;
+
 const passed = passedList();
 const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
@@ -45,59 +48,73 @@ const command = new Command('npm run mutants -- --store')
 
 type Program = Awaited<ReturnType<typeof loadProgram>>;
 
-/**
- * Searches for the mutants of one occasion, which are given by their numbers in the program, and
- * returns how many it has found. Each seed first runs without a mutant. That shows which mutants it
- * reaches, and a seed that fails even so counts for none.
- */
-async function searchOn(
-  { runScenario, shrinkScenario }: Program,
-  occasion: Occasion | undefined,
-  titles: ReadonlyMap<number, string>,
-  { seeds, runs, from, shrink }: Options,
-): Promise<number> {
-  /** How many runs each remaining mutant has survived. */
-  const alive = new Map([...titles.keys()].map((number) => [number, 0]));
-  for (let seed = from; seed < from + seeds; seed++) {
-    const candidates = [...alive].filter(([, survived]) => survived < runs);
-    if (candidates.length === 0) break;
-    const scenario = scenarioFor(seed, occasion);
-    const fault = occasion?.faults.at(-1);
-    const name = `seed ${seed}${fault === undefined ? '' : ` with "${fault}"`}`;
-    const control = await runScenario(scenario);
-    if (control.violation !== undefined)
-      print(`${name} fails without a mutant: ${control.violation.message}`);
-    for (const [number, survived] of control.violation === undefined ? candidates : []) {
-      if (!control.reached.has(number)) continue;
-      const { violation } = await runScenario(scenario, number);
-      alive.set(number, survived + 1);
-      if (violation === undefined || !countsFor(titles.get(number) ?? '', violation)) continue;
-      alive.delete(number);
-      passed.add(titles.get(number));
-      print(`found by ${name}: ${titles.get(number)}`);
-      print(`  ${violation.invariant}: ${violation.message.split('\n')[0]}`);
-      if (!shrink) continue;
-      const { result } = await shrinkScenario(scenario, number);
-      print(`${describeTimeline(result)}\n${describeVerdict(result)}`);
-    }
-  }
-  for (const [number, survived] of alive) {
-    print(`${survived === 0 ? 'never reached' : `survived ${survived}`}: ${titles.get(number)}`);
-  }
-  return titles.size - alive.size;
+/** A mutant that no seed has found yet. */
+interface Sought {
+  /** Its number in the program. */
+  readonly number: number;
+  readonly title: string;
+  /** How many runs it has survived. */
+  survived: number;
 }
 
+/**
+ * Gives one seed to the mutants of one occasion, and returns those that it finds. A seed that also
+ * fails without a mutant counts for none. The run without a mutant shows which mutants the seed
+ * reaches, so it comes first if there are many. Otherwise it runs only to confirm a violation.
+ */
+async function trySeed(
+  { runScenario, shrinkScenario }: Program,
+  seed: number,
+  occasion: Occasion | undefined,
+  candidates: readonly Sought[],
+  { shrink }: Options,
+): Promise<Sought[]> {
+  const scenario = scenarioFor(seed, occasion);
+  const fault = occasion?.faults.at(-1);
+  const name = `seed ${seed}${fault === undefined ? '' : ` with "${fault}"`}`;
+  let control = candidates.length > FEW_MUTANTS ? await runScenario(scenario) : undefined;
+  const found: Sought[] = [];
+  for (const mutant of candidates) {
+    if (control?.violation !== undefined) break;
+    if (control?.reached.has(mutant.number) === false) continue;
+    const { violation, reached } = await runScenario(scenario, mutant.number);
+    if (reached.has(mutant.number)) mutant.survived++;
+    if (violation === undefined) continue;
+    control ??= await runScenario(scenario);
+    if (control.violation !== undefined || !countsFor(mutant.title, violation)) continue;
+    found.push(mutant);
+    passed.add(mutant.title);
+    print(`found by ${name}: ${mutant.title}`);
+    print(`  ${violation.invariant}: ${violation.message.split('\n')[0]}`);
+    if (!shrink) continue;
+    const { result } = await shrinkScenario(scenario, mutant.number);
+    print(`${describeTimeline(result)}\n${describeVerdict(result)}`);
+  }
+  if (control?.violation !== undefined) {
+    print(`${name} fails without a mutant: ${control.violation.message}`);
+  }
+  return found;
+}
+
+/** All occasions get a seed before any gets the next, so that a survivor delays no other mutant. */
 async function search(mutants: readonly Mutant[], options: Options): Promise<boolean> {
   Error.stackTraceLimit = 0;
   const program = await loadProgram(mutants);
-  let found = 0;
-  for (const occasion of new Set(mutants.map(occasionOf))) {
-    const own = [...mutants.entries()].filter(([, mutant]) => occasionOf(mutant) === occasion);
-    const titles = new Map(own.map(([number, { title }]) => [number, title]));
-    found += await searchOn(program, occasion, titles, options);
+  const occasions = mutants.map(occasionOf);
+  let alive = mutants.map(({ title }, number): Sought => ({ number, title, survived: 0 }));
+  for (let seed = options.from; seed < options.from + options.seeds; seed++) {
+    for (const occasion of new Set(occasions)) {
+      const own = alive.filter(({ number }) => occasions[number] === occasion);
+      const candidates = own.filter(({ survived }) => survived < options.runs);
+      const found = await trySeed(program, seed, occasion, candidates, options);
+      alive = alive.filter((mutant) => !found.includes(mutant));
+    }
   }
-  print(`${found} of ${mutants.length} found by the simulator`);
-  return found === mutants.length;
+  for (const { title, survived } of alive) {
+    print(`${survived === 0 ? 'never reached' : `survived ${survived}`}: ${title}`);
+  }
+  print(`${mutants.length - alive.length} of ${mutants.length} found by the simulator`);
+  return alive.length === 0;
 }
 
 /** The test that an exception names must pass without its mutant, and fail with it. */
@@ -132,11 +149,12 @@ async function main(): Promise<boolean> {
   }
   const left = mutants.filter(({ title }) => !passed.has(title));
   const simulated = left.filter((mutant) => !exceptions.has(mutant));
-  let isComplete = simulated.length === 0 || (await search(simulated, options));
+  let isComplete = true;
   for (const mutant of left) {
     const exception = exceptions.get(mutant);
     if (exception !== undefined && !(await checkException(mutant, exception))) isComplete = false;
   }
+  if (simulated.length > 0 && !(await search(simulated, options))) isComplete = false;
   return isComplete;
 }
 
