@@ -1,6 +1,7 @@
 import { CAUSE_MUTANTS } from './cause-mutants.js';
 import { ENGINE_MUTANTS } from './engine-mutants.js';
 import type { Mutant } from './mutant.js';
+import { OUTCOME_MUTANTS } from './outcome-mutants.js';
 import { RESTORE_MUTANTS } from './restore-mutants.js';
 import { SERVER_MUTANTS } from './server-mutants.js';
 import { STORY_MUTANTS } from './story-mutants.js';
@@ -11,6 +12,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CAUSE_MUTANTS,
   ...RESTORE_MUTANTS,
   ...STORY_MUTANTS,
+  ...OUTCOME_MUTANTS,
 ];
 
 export function mutantNamed(title: string): Mutant {

@@ -4,7 +4,7 @@ import { readdir } from 'node:fs/promises';
 import { test } from 'node:test';
 import { eventually } from 'kontiki/testing';
 import { inProcessCluster, WAIT_MS } from '../../node/test/cluster.test-support.js';
-import { chooseSource, chooseTargets } from './disk-backups.js';
+import { chooseSource, chooseTargets } from './backup-placement.js';
 
 const UNSCHEDULED = { om: { settings: { backupIntervalMs: 0 } } };
 

@@ -8,7 +8,6 @@ import { checkComplete, isCheckpoint, readBackupHeader } from '../../db/checkpoi
 import { levelOf } from '../../db/levels.js';
 import { messageOf, problemOf, StoreError } from '../../model/errors.js';
 import { type Finding, finding } from '../../model/findings.js';
-import { domainsAmong } from '../../rpc/api/drives.js';
 import type { BackupKind } from '../../rpc/api/node-api.js';
 import type { ScmClient } from '../../rpc/api/scm-api.js';
 import type {
@@ -26,6 +25,7 @@ import {
   listBackups,
   type StoredBackup,
 } from './backup-names.js';
+import { chooseSource, chooseTargets } from './backup-placement.js';
 import { BackupRetention } from './backup-retention.js';
 import { BackupScrub } from './backup-scrub.js';
 import { type Sources, writeCheckpoint } from './checkpoint-writer.js';
@@ -33,7 +33,6 @@ import type { Disk } from './disk.js';
 import { assertMounted } from './disk-identity.js';
 import type { Disks } from './disks.js';
 
-const MIN_COPIES = 2;
 /** An earlier release could not restore a checkpoint. */
 const CHECKPOINT_LEVEL = 4;
 const PAGE_ROWS = loopSize(4096, 7);
@@ -50,49 +49,6 @@ export interface DiskBackupsDependencies {
   /** How many drives the node's data survives the loss of. */
   parity(): number;
   readonly hasMetadata?: ((disk: string) => boolean) | undefined;
-}
-
-type Target = Pick<Disk, 'freeBytes' | 'isPrompt' | 'report'>;
-
-/** One more disk than `parity`, each on a drive of its own if there are several (spec: O-97). */
-export function chooseTargets<One extends Target>(
-  disks: readonly One[],
-  parity: number,
-  preferenceFor: (disk: One) => number = () => 0,
-): One[] {
-  const nameOf = domainsAmong(disks.map(({ report }) => report));
-  const withSpace = disks.filter(({ freeBytes }) => freeBytes > 0);
-  // A backup may still fit into the reserve of a full disk.
-  if (withSpace.length === 0) return disks.slice(0, 1);
-  withSpace.sort(
-    (a, b) =>
-      Number(b.isPrompt) - Number(a.isPrompt) ||
-      preferenceFor(b) - preferenceFor(a) ||
-      b.freeBytes - a.freeBytes,
-  );
-  const names = withSpace.map(({ report }) => nameOf(report));
-  const apart = withSpace.filter((_, n) => names.indexOf(names[n] as string) === n);
-  return apart.slice(0, Math.max(MIN_COPIES, parity + 1));
-}
-
-/**
- * The copy that a round reads. If possible, one of the `devices` that get the backup is another
- * drive than its own (spec: O-136). Each copy has other tables, so a round stays with the copy of
- * the round before, whose folder is `previous`.
- */
-export function chooseSource<One extends Pick<CheckpointSource, 'copy'>>(
-  sources: readonly One[],
-  devices: readonly (string | undefined)[],
-  previous: string | undefined,
-): One | undefined {
-  const isApart = ({ copy }: One): number => Number(devices.some((one) => one !== copy.device));
-  const isPrevious = ({ copy }: One): number => Number(copy.path === previous);
-  return sources.toSorted(
-    (a, b) =>
-      isApart(b) - isApart(a) ||
-      isPrevious(b) - isPrevious(a) ||
-      (a.copy.path < b.copy.path ? -1 : 1),
-  )[0];
 }
 
 /** The last backup of a kind that this process has stored on all its targets. */
