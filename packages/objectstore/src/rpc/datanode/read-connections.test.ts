@@ -5,20 +5,26 @@ import { encodeResponse } from '../../proto/datanode-response.js';
 import { Command, type DatanodeRequest, Result } from '../../proto/datanode-types.js';
 import { ReadConnections } from './read-connections.js';
 
-function setUp() {
-  const streams: { listener: StreamListener; events: string[] }[] = [];
-  const openStream = (_path: string, listener: StreamListener) => {
+function setUp(timeoutMs = 60_000) {
+  const streams: { listener: StreamListener; events: string[]; channel: number }[] = [];
+  const openStream = (channel: number, _path: string, listener: StreamListener) => {
     const events: string[] = [];
-    streams.push({ listener, events });
+    streams.push({ listener, events, channel });
     const note = (event: string) => () => void events.push(event);
     return { send: note('send'), halfClose: note('halfClose'), cancel: note('cancel') };
   };
-  const transport = { createChannel: () => ({ target: 'n1', openStream }) } as unknown;
+  let channels = 0;
+  const createChannel = (target: string) => ({
+    target,
+    openStream: openStream.bind(undefined, channels++),
+    close: () => undefined,
+  });
+  const transport = { createChannel } as unknown;
   const runtime = { ...nodeRuntime(), transport: transport as RpcTransport };
-  const connections = new ReadConnections({ tls: undefined, runtime, timeoutMs: 60_000 });
+  const connections = new ReadConnections({ tls: undefined, runtime, timeoutMs });
   const request = { command: Command.GetBlock, containerId: 1, localId: 1 } as DatanodeRequest;
-  const call = () =>
-    connections.to({ id: 'n1', address: '127.0.0.1:9800' }).call({ ...request }, undefined);
+  const call = (id = 'n1') =>
+    connections.to({ id, address: '127.0.0.1:9800' }).call({ ...request }, undefined);
   const reply = (at: number, traceId: string) => {
     const response = encodeResponse({ ...request, traceId }, { result: Result.NO_SUCH_BLOCK });
     streams[at]?.listener.onMessage(response);
@@ -48,4 +54,23 @@ test('a call fails at once if the stream that it was sent on breaks after a move
   streams[0]?.listener.onEnd({ code: 14, message: 'connection lost', metadata: {} });
   await rejects(before, { reason: 'Unavailable', message: /connection lost/ });
   equal(streams.length, 1);
+});
+
+test('after one connection was silent, the idle ones connect again for their next read', async () => {
+  const { streams, call, reply } = setUp(20);
+  const keepsProcess = setInterval(() => undefined, 1000);
+  const early = call('n2');
+  reply(0, '1');
+  await rejects(early, { reason: 'NoSuchBlock' });
+  await rejects(call('n1'), { message: /no reply within 20 ms/ }).finally(() =>
+    clearInterval(keepsProcess),
+  );
+  const late = call('n2');
+  reply(streams.length - 1, '2');
+  await rejects(late, { reason: 'NoSuchBlock' });
+  deepEqual(streams[0]?.events, ['send', 'cancel']);
+  deepEqual(
+    streams.map(({ channel }) => channel),
+    [0, 1, 2],
+  );
 });

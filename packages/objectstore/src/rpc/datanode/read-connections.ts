@@ -79,6 +79,7 @@ class ReadConnection {
   readonly #nodeId: string;
   readonly #options: ReadConnectionsOptions;
   readonly #pool: MessagePool;
+  readonly #onSilence: () => void;
   readonly #pending = new Map<string, Settle>();
   readonly #stallWatch: StallWatch;
   #shared: ClientStream | undefined;
@@ -94,13 +95,15 @@ class ReadConnection {
     nodeId: string,
     pool: MessagePool,
     options: ReadConnectionsOptions,
+    onSilence: () => void,
   ) {
+    this.#onSilence = onSilence;
     this.#nodeId = nodeId;
     this.#pool = pool;
     this.channel = channel;
     this.#options = options;
     this.#stallWatch = new StallWatch(options.runtime, options.timeoutMs, () => {
-      this.#retire(this.#sharedGeneration);
+      this.#retireSilent(this.#sharedGeneration);
       this.#reset(`no reply within ${options.timeoutMs} ms`);
     });
   }
@@ -147,7 +150,7 @@ class ReadConnection {
     };
     const { generation } = this.channel;
     const silent = (): void => {
-      this.#retire(generation);
+      this.#retireSilent(generation);
       end(`no reply within ${timeoutMs} ms`);
     };
     const stallWatch = new StallWatch(this.#options.runtime, timeoutMs, silent);
@@ -194,6 +197,17 @@ class ReadConnection {
   stop(): void {
     this.#stallWatch.cancel();
     this.#reset('the client is closed');
+  }
+
+  /** Makes the next read of an idle connection connect again. */
+  renew(): void {
+    this.#reset('the connection is replaced');
+    this.channel.retire();
+  }
+
+  #retireSilent(generation: number): void {
+    if (generation === this.channel.generation) this.#onSilence();
+    this.#retire(generation);
   }
 
   #retire(generation: number): void {
@@ -277,7 +291,7 @@ export class ReadConnections {
     if (connection === undefined) {
       if (this.#connections.size >= MAX_CONNECTIONS) this.#closeIdle();
       const channel = this.#channels.open(addressOf(address, 'datanodeRead'));
-      connection = new ReadConnection(channel, id, this.#pool, this.#options);
+      connection = new ReadConnection(channel, id, this.#pool, this.#options, this.#renewIdle);
       this.#connections.set(name, connection);
     }
     return connection;
@@ -293,6 +307,14 @@ export class ReadConnections {
     this.#connections.clear();
     return this.#channels.close();
   }
+
+  /**
+   * A firewall that has forgotten one connection has probably forgotten the others too. A read would
+   * otherwise wait for the timeout once for each replica that it tries.
+   */
+  readonly #renewIdle = (): void => {
+    for (const connection of this.#connections.values()) if (connection.isIdle) connection.renew();
+  };
 
   #closeIdle(): void {
     for (const [name, connection] of this.#connections) {
