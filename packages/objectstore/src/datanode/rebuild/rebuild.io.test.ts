@@ -181,3 +181,17 @@ test('the start of a block does not replace a longer one that cannot be read (O-
   node.lossy.badSectors.clear();
   ok((await cluster.read(node, block)).equals(cluster.bytesOf(block)));
 });
+
+test('an unlisted block that cannot be read is set aside, and not removed (O-29g)', async () => {
+  await using cluster = await Datanodes.start(2);
+  const [source, node] = [cluster.node(0), cluster.node(1)];
+  const { blocks, origin } = await closedOn(cluster, source);
+  await rebuild(node, ORDERS.syncContainer(origin, [source]));
+  await source.deleteBlocks(1, [blocks[1]!.localId]);
+  const path = `${node.containerDirectory(1)}/2.block`;
+  const bytes = readFileSync(path);
+  node.lossy.badSectors.set(path, 100);
+  const order = { ...ORDERS.syncContainer(origin, [source]), isForced: false };
+  await rebuild(node, order, () => !node.filesOf(1).includes('2.block'));
+  ok(readFileSync(`${node.disks[0]}/set-aside/1/2.block`).equals(bytes));
+});
