@@ -78,13 +78,23 @@ async function hostileNames(window, store) {
   assert.equal(String(await downloaded(window, 'Download')), keys[0]);
 }
 
+/** The nodes, once one of them leads both the OM and the SCM. */
+async function leaderFirst({ nodes }, store) {
+  const findLeader = async () => {
+    const { om, scm } = await store.admin.status();
+    return om?.leaderId === scm?.leaderId && scm?.members.find(({ id }) => id === scm.leaderId);
+  };
+  const { address } = await eventually('one leader', findLeader, WAIT_MS);
+  return nodes.toSorted((a, b) => Number(b.address === address) - Number(a.address === address));
+}
+
 test('the object store: files, hostile names, a lost node, a revoked key', options, async (t) => {
   const cluster = await StoreCluster.start({
     args: ['--set', 'scm.deadAfterMs=16000', '--console-allow-changes'],
   });
   t.after(() => cluster.close());
   const store = await ObjectStore.connect(cluster.addresses);
-  const [node, victim] = cluster.nodes;
+  const node = (await leaderFirst(cluster, store)).at(-1);
   const window = await open(t, `${node.ready.consoleUrl}/#/buckets`);
   const { page, problems, role, see } = window;
   try {
@@ -101,9 +111,12 @@ test('the object store: files, hostile names, a lost node, a revoked key', optio
 
     await role('link', 'Overview').click();
     await see('3 of 3');
+    // The next leader has never heard of the drives of this one.
+    const victim = (await leaderFirst(cluster, store)).find((one) => one !== node);
     await victim.kill();
     await role('row', new RegExp(`${victim.address} (No heartbeat|Stale|Dead)`)).waitFor();
     await see('on 2 of 3 servers');
+    await see(/^2 of 3$/);
     await window.inspect('overview-of-three');
     await role('link', /^What \w+ means$/)
       .first()

@@ -79,7 +79,12 @@ export function OverviewPage() {
 const stateOf = ({ state = 'healthy', failure }: DiskStatus) =>
   DISK[failure !== null && (state === 'healthy' || state === 'slow') ? 'failing' : state];
 
-/** Folders on one drive count once, and the drive is well only if all of them are. */
+const isUnheard = ({ disks }: DatanodeStatus): boolean => disks.length === 0;
+
+/**
+ * Folders on one drive count once, and the drive is well only if all of them are. A server whose
+ * drives are unknown has at least one.
+ */
 function countDrives(nodes: readonly DatanodeStatus[]): { all: number; well: number } {
   const isWell = new Map<string, boolean>();
   for (const { id, health, disks } of nodes) {
@@ -89,7 +94,8 @@ function countDrives(nodes: readonly DatanodeStatus[]): { all: number; well: num
       isWell.set(drive, works && isWell.get(drive) !== false);
     }
   }
-  return { all: isWell.size, well: [...isWell.values()].filter(Boolean).length };
+  const all = isWell.size + nodes.filter(isUnheard).length;
+  return { all, well: [...isWell.values()].filter(Boolean).length };
 }
 
 function Totals({ report: { namespace, storage } }: { report: StoreReport }) {
@@ -221,9 +227,30 @@ function DriveRow({
   );
 }
 
+/** A new leader of the SCM knows the drives only of the servers that it has heard from. */
+const UnheardServerRow = ({ node }: { node: DatanodeStatus }) => (
+  <tr>
+    <td>
+      Unknown drives
+      <p class="detail">
+        <Name text={node.address} />
+      </p>
+    </td>
+    <td>
+      <NodeState node={node} />
+    </td>
+    <td />
+    <td class="number">{NONE}</td>
+    <td class="number">{NONE}</td>
+  </tr>
+);
+
 const Drives = ({ storage: { nodes } }: { storage: StorageStatus }) => (
   <Card title="Drives" aside={<a href={link('nodes')}>Manage drives and servers</a>}>
     <Table head={['Folder', 'State', '_Use', '#Used', '#Free']} stacks>
+      {nodes.filter(isUnheard).map((node) => (
+        <UnheardServerRow key={node.id} node={node} />
+      ))}
       {nodes.flatMap((node) =>
         node.disks.map((disk) => (
           <DriveRow
