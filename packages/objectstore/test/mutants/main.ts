@@ -17,6 +17,7 @@ interface Options {
   readonly runs: number;
   readonly from: number;
   readonly exceptions: boolean;
+  readonly by?: 'seeds' | 'tests';
   readonly half?: '1' | '2';
   readonly list?: true;
   readonly shrink?: true;
@@ -40,6 +41,9 @@ const command = new Command('npm run mutants -- --store')
   .option('--runs <count>', 'gives a mutant up after so many runs with it', wholeNumber, 200)
   .option('--from <seed>', 'the first seed', wholeNumber, 1)
   .option('--no-exceptions', 'searches by seeds also for the mutants that a named test finds')
+  .addOption(
+    new Option('--by <judge>', 'runs only those that it finds').choices(['seeds', 'tests']),
+  )
   .addOption(new Option('--half <number>', 'runs one half, beside the other').choices(['1', '2']))
   .option('--shrink', 'prints the shortest timeline found for each mutant')
   .option('--list', 'prints the titles')
@@ -141,6 +145,7 @@ async function main(): Promise<boolean> {
   const halfOf = (one: Mutant): string => `${1 + (groups.indexOf(groupOf(one)) % 2)}`;
   const mutants = all
     .filter(({ title }) => args.length === 0 || args.some((text) => title.includes(text)))
+    .filter((one) => options.by === undefined || exceptions.has(one) === (options.by === 'tests'))
     .filter((one) => options.half === undefined || halfOf(one) === options.half);
   if (mutants.length === 0) throw new Error('no mutant has such a title; --list prints them');
   if (options.list) {

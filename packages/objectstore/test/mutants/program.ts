@@ -97,7 +97,10 @@ export function loadProgram(mutants: readonly Mutant[]): Promise<typeof import('
   });
 }
 
-/** Whether the tests of a file below `src/` whose titles contain `title` pass. */
+/**
+ * Whether the tests of a file below `src/` whose titles contain `title` pass. If they fail without a
+ * mutant, their output is printed.
+ */
 export function passes([source, title, sizes]: NamedTest, mutant?: Mutant): Promise<boolean> {
   const code = `import { switches } from ${SWITCHES};
     import ${JSON.stringify(`./src/${source}`)};
@@ -106,11 +109,12 @@ export function passes([source, title, sizes]: NamedTest, mutant?: Mutant): Prom
     code,
     mutant === undefined ? [] : [mutant],
     (file) => {
-      const options = { stdio: 'ignore', timeout: TEST_TIMEOUT_MS } as const;
+      const options = { timeout: TEST_TIMEOUT_MS, maxBuffer: Number.POSITIVE_INFINITY };
       const args = [`--test-name-pattern=${title}`, file];
-      const { status, error } = spawnSync(process.execPath, args, options);
+      const { status, error, stdout, stderr } = spawnSync(process.execPath, args, options);
       // A busy machine causes a timeout too, which therefore proves nothing about the mutant.
       if (error !== undefined) throw new Error(`"${title}" has no verdict`, { cause: error });
+      if (status !== 0 && mutant === undefined) process.stderr.write(`${stdout}${stderr}`);
       return status === 0;
     },
     sizes === 'small pages',
