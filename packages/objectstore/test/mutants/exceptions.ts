@@ -181,6 +181,11 @@ const OUT_OF_REACH: readonly Exception[] = [
     }),
   ),
   {
+    mutant: 'sync datanode/disk/backup-retention.ts withoutLater:',
+    reason: 'It takes an old copy of all metadata, and a power failure between two renames.',
+    test: ['datanode/disk/backup-retention.test.ts', 'durably'],
+  },
+  {
     mutant: 'sync db/database.ts #check:',
     reason: 'A database that this release creates has its format before it has its name.',
     test: ['db/flushes.test.ts', 'a database without rows'],

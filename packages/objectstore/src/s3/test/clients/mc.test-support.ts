@@ -162,9 +162,9 @@ const STEPS: Record<string, (trial: McTrial) => Promise<void>> = {
   },
 
   async 'the rest of admin is refused by name'({ sh }) {
-    for (const line of ['config get store api', 'replicate info store']) {
-      await assert.rejects(sh(`mc admin ${line}`), /does not support the call .* of `mc admin`/);
-    }
+    const general = /does not support the call .* of `mc admin`/;
+    await assert.rejects(sh('mc admin config get store api'), general);
+    await assert.rejects(sh('mc admin replicate info store'), /not support replication.*site set/);
   },
 };
 
