@@ -1,5 +1,5 @@
 /** The occasions for the mutants of the disks of a datanode, their folders and their orphans. */
-import { BUSY, CODED_ONE, type Occasion, ONE, THREE } from './occasion.js';
+import { BUSY, CODED_ONE, type Occasion, ONE, THREE, thrice } from './occasion.js';
 
 export const DISK_OCCASIONS: readonly Occasion[] = [
   {
@@ -28,6 +28,17 @@ export const DISK_OCCASIONS: readonly Occasion[] = [
     shape: { ...CODED_ONE, redundancy: 'mirror-2', scrubIntervalMs: 600_000, operations: ['put'] },
   },
   { title: /^sync .* formatDisk:/, faults: ['added disk'], shape: ONE },
+  { title: /^sync .* writeOffDisk:/, faults: ['replaced disk'], shape: { ...ONE, disks: 2 } },
+  {
+    title: /^rule an absent replica is written off/,
+    faults: thrice('absent disk'),
+    shape: { ...ONE, disks: 2, containerBlocks: 4 },
+  },
+  {
+    title: /^sync .*set-aside.* setAside:/,
+    faults: ['restore of a directory'],
+    shape: { ...ONE, ...BUSY },
+  },
   {
     title: /^sync .* takeBack:/,
     faults: ['restore of all directories', 'restore of all directories'],

@@ -29,6 +29,12 @@ export const MIRROR_OCCASIONS: readonly Occasion[] = [
     shape: ONLY_DISKS,
   },
   {
+    title: /^rule mirror: a copy is erased before/,
+    faults: thrice('pulled drive'),
+    gapMs: 5000,
+    shape: { ...ONLY_DISKS, disks: 2, redundancy: 'mirror-2' },
+  },
+  {
     title: /^rule host: /,
     faults: thrice('host outlives its node'),
     gapMs: 5000,

@@ -20,6 +20,11 @@ export const OM_OCCASIONS: readonly Occasion[] = [
     shape: { ...THREE, ...GROUPS },
   },
   { title: /^rule groups: /, faults: [], shape: { ...ONE, ...GROUPS } },
+  {
+    title: /^rule a commit does not confirm/,
+    faults: [],
+    shape: { ...ONE, operations: ['put without the right'] },
+  },
   { title: /^rule a single node believes/, faults: ['clock step'], shape: ONE },
   { title: /^rule the leader trusts/, faults: ['clock step'], shape: THREE },
   {

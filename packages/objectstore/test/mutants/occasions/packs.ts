@@ -2,17 +2,27 @@
 import { BUSY, type Occasion, ONE, THREE, thrice } from './occasion.js';
 
 export const PACK_OCCASIONS: readonly Occasion[] = [
-  { title: /^sync .*database\.ts.* #commit:|compact: \(index/, faults: [], shape: ONE },
+  { title: /^sync .*database\.ts.* #commit:|compact: \(\(await index/, faults: [], shape: ONE },
   {
     title: /^rule .* checksum thread/,
     faults: thrice('gateway thread hangs'),
     afterMs: 1500,
     shape: { ...ONE, clients: 2, operations: ['put'], largePercent: 50, gatewayThreads: 1 },
   },
+  {
+    title: /compact: !packs\.retire/,
+    faults: [],
+    shape: { ...ONE, ...BUSY, containerBlocks: 30, largePercent: 0, syncUs: 30_000 },
+  },
+  {
+    title: /^sync .*refill.* #store:/,
+    faults: ['replaced disk'],
+    shape: { ...THREE, largePercent: 100, operations: ['put'] },
+  },
   { title: /^sync .*scrubber/, faults: thrice('scrub'), shape: ONE },
   {
     title:
-      /^rule (a removed pack|compaction trusts a removed|a pack with the only)|compact: index\.get/,
+      /^rule (a removed pack|compaction trusts a removed|a pack with the only)|compact: \(await index/,
     faults: thrice('deleted pack that is open'),
     shape: { ...ONE, ...BUSY },
   },

@@ -54,5 +54,6 @@ export const RECOVERY_OCCASIONS: readonly Occasion[] = [
   },
   { title: /^rule a former member/, faults: ['recovery from one member'], shape: THREE },
   { title: /^rule each restored/, faults: ['restore from the disks'], shape: THREE },
+  { title: /^sync .* #finishSwap:/, faults: ['return to a backup'], shape: ONE },
   { title: /^rule a repair removes/, faults: ['restore from the disks'], shape: ONE },
 ];

@@ -1,7 +1,7 @@
 /** Follows the page on single sign-on from an empty Keycloak to a signed-in user. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { chromium } from 'playwright-core';
+import { chromium, type Page } from 'playwright-core';
 import {
   blocks,
   consoleUrl,
@@ -14,8 +14,7 @@ import {
 
 const [startKeycloak = '', setUp = '', declared = '', startStore = ''] = blocks;
 
-/** Resolves to the variables of a key that the user creates in the console. */
-async function signIn(): Promise<Record<string, string>> {
+async function signIn<Result>(goOn: (page: Page) => Promise<Result>): Promise<Result> {
   const executablePath = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
   const browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] });
   try {
@@ -26,6 +25,14 @@ async function signIn(): Promise<Record<string, string>> {
     await page.locator('#username').fill('editor');
     await page.locator('#password').fill('my-password');
     await page.keyboard.press('Enter');
+    return await goOn(page);
+  } finally {
+    await browser.close();
+  }
+}
+
+/** Resolves to the variables of a key that the user creates in the console. */
+async function createKey(page: Page): Promise<Record<string, string>> {
     await page.getByRole('link', { name: 'photos', exact: true }).waitFor();
     await page.getByRole('link', { name: 'Access keys' }).click();
     for (const name of ['New key', 'Create key']) await page.getByRole('button', { name }).click();
@@ -34,9 +41,6 @@ async function signIn(): Promise<Record<string, string>> {
       AWS_ACCESS_KEY_ID: await field('Access key'),
       AWS_SECRET_ACCESS_KEY: await field('Secret key'),
     };
-  } finally {
-    await browser.close();
-  }
 }
 
 async function saveAccessToken(): Promise<void> {
@@ -64,7 +68,7 @@ test('a member of a group signs in, and has its rights until it leaves the group
   await sh(setUp);
   save('store.yaml', declared);
   await serve(`${startStore} ${portFlags}`, 'The object store is ready.');
-  const key = await signIn();
+  const key = await signIn(createKey);
   await sh('aws s3 cp store.yaml s3://photos/a', key);
   await assert.rejects(sh('aws s3 rm s3://photos/a', key), /AccessDenied/);
   assert.match(
@@ -85,5 +89,8 @@ test('a member of a group signs in, and has its rights until it leaves the group
   await kcadm(`delete groups/${idOf('groups')} -r staff`);
   await saveAccessToken();
   await assert.rejects(sh('rm -r .aws; aws s3 ls photos', role), /no policy in the claim "groups"/);
+  // That token cannot tell whether UserInfo has the claim, and so changes nothing. The console asks.
+  assert.match(await sh('aws s3 ls photos', key), / a$/m);
+  await signIn((page) => page.getByText('no policy in the claim "groups"').waitFor());
   await assert.rejects(sh('aws s3 ls photos', key), /AccessDenied/);
 });
