@@ -20,6 +20,7 @@ import { groupOf } from '../../rpc/datanode/pipeline-group.js';
 import type { Container } from '../storage/container.js';
 import { APPLIED, PIPELINES, type PipelineRow } from '../storage/rows.js';
 import { Applier } from './apply.js';
+import { FollowerLag } from './follower-lag.js';
 import { PipelineMachine, type PipelineMachineDependencies } from './state-machine.js';
 
 interface Member {
@@ -32,12 +33,10 @@ interface Member {
   isNew: boolean;
   /** All is sealed but the containers of a missing disk, for which the log is kept. */
   isWaiting?: boolean;
-  /** As the leader: for each follower, a commit index that it has not been seen to have. */
-  marks?: Map<string, { readonly index: number; readonly atMs: number }> | undefined;
+  /** Present while it leads. */
+  lag?: FollowerLag | undefined;
 }
 
-/** A follower lags when it has lacked a committed entry for this long. */
-const LAG_MS = 3000;
 /** A log that cannot be read is renamed, and is not removed. */
 const UNREADABLE_SUFFIX = '.unreadable';
 
@@ -218,16 +217,10 @@ export class Pipelines {
 
   #laggingIn(member: Member, isLeader: boolean): string[] {
     const division = isLeader ? this.#divisionOf(member.row.id) : undefined;
-    const marks = division && (member.marks ?? new Map());
-    member.marks = marks;
-    if (division === undefined || marks === undefined) return [];
-    const now = { index: division.commitIndex, atMs: this.#deps.environment.runtime.clock.nowMs() };
-    return division.followerIndices.flatMap(({ peerId, matchIndex }) => {
-      const mark = marks.get(peerId);
-      if (mark === undefined || matchIndex >= mark.index) marks.set(peerId, now);
-      else if (now.atMs - mark.atMs > LAG_MS) return [peerId];
-      return [];
-    });
+    member.lag = division && (member.lag ?? new FollowerLag());
+    if (division === undefined || member.lag === undefined) return [];
+    const nowMs = this.#deps.environment.runtime.clock.nowMs();
+    return member.lag.among(division.followerIndices, division.commitIndex, nowMs);
   }
 
   /** The open containers of a pipeline whose disk is missing. */

@@ -33,14 +33,14 @@ async function signIn<Result>(goOn: (page: Page) => Promise<Result>): Promise<Re
 
 /** Resolves to the variables of a key that the user creates in the console. */
 async function createKey(page: Page): Promise<Record<string, string>> {
-    await page.getByRole('link', { name: 'photos', exact: true }).waitFor();
-    await page.getByRole('link', { name: 'Access keys' }).click();
-    for (const name of ['New key', 'Create key']) await page.getByRole('button', { name }).click();
-    const field = (name: string) => page.getByRole('textbox', { name, exact: true }).inputValue();
-    return {
-      AWS_ACCESS_KEY_ID: await field('Access key'),
-      AWS_SECRET_ACCESS_KEY: await field('Secret key'),
-    };
+  await page.getByRole('link', { name: 'photos', exact: true }).waitFor();
+  await page.getByRole('link', { name: 'Access keys' }).click();
+  for (const name of ['New key', 'Create key']) await page.getByRole('button', { name }).click();
+  const field = (name: string) => page.getByRole('textbox', { name, exact: true }).inputValue();
+  return {
+    AWS_ACCESS_KEY_ID: await field('Access key'),
+    AWS_SECRET_ACCESS_KEY: await field('Secret key'),
+  };
 }
 
 async function saveAccessToken(): Promise<void> {
