@@ -1,5 +1,5 @@
 /** The occasions for the mutants of the disks of a datanode, their folders and their orphans. */
-import { BUSY, CODED_ONE, type Occasion, ONE, THREE, thrice } from './occasion.js';
+import { BUSY, CHURN, CODED_ONE, type Occasion, ONE, THREE, thrice } from './occasion.js';
 
 export const DISK_OCCASIONS: readonly Occasion[] = [
   {
@@ -36,8 +36,9 @@ export const DISK_OCCASIONS: readonly Occasion[] = [
   },
   {
     title: /^sync .*set-aside.* setAside:/,
-    faults: ['restore of a directory'],
-    shape: { ...ONE, ...BUSY },
+    faults: ['restore of all directories'],
+    afterMs: 8000,
+    shape: { ...ONE, ...CHURN },
   },
   {
     title: /^sync .* takeBack:/,

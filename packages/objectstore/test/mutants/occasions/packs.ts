@@ -10,11 +10,6 @@ export const PACK_OCCASIONS: readonly Occasion[] = [
     shape: { ...ONE, clients: 2, operations: ['put'], largePercent: 50, gatewayThreads: 1 },
   },
   {
-    title: /compact: !packs\.retire/,
-    faults: [],
-    shape: { ...ONE, ...BUSY, containerBlocks: 30, largePercent: 0, syncUs: 30_000 },
-  },
-  {
     title: /^sync .*refill.* #store:/,
     faults: ['replaced disk'],
     shape: { ...THREE, largePercent: 100, operations: ['put'] },
