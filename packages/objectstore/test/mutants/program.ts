@@ -98,8 +98,8 @@ export function loadProgram(mutants: readonly Mutant[]): Promise<typeof import('
 }
 
 /**
- * Whether the tests of a file below `src/` whose titles contain `title` pass. If they fail without a
- * mutant, their output is printed.
+ * Whether the tests of a file below `src/` whose titles contain `title` pass. If they fail without
+ * a mutant, their output is printed.
  */
 export function passes([source, title, sizes]: NamedTest, mutant?: Mutant): Promise<boolean> {
   const code = `import { switches } from ${SWITCHES};

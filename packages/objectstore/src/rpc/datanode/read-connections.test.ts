@@ -56,7 +56,7 @@ test('a call fails at once if the stream that it was sent on breaks after a move
   equal(streams.length, 1);
 });
 
-test('after one connection was silent, the idle ones connect again for their next read', async () => {
+test('after one connection was silent, the idle ones are replaced', async () => {
   const { streams, call, reply } = setUp(20);
   const keepsProcess = setInterval(() => undefined, 1000);
   const early = call('n2');

@@ -309,8 +309,8 @@ export class ReadConnections {
   }
 
   /**
-   * A firewall that has forgotten one connection has probably forgotten the others too. A read would
-   * otherwise wait for the timeout once for each replica that it tries.
+   * A firewall that has forgotten one connection has probably forgotten the others too. A read
+   * would otherwise wait for the timeout once for each replica that it tries.
    */
   readonly #renewIdle = (): void => {
     for (const connection of this.#connections.values()) if (connection.isIdle) connection.renew();

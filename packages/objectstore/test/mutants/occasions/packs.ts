@@ -17,7 +17,7 @@ export const PACK_OCCASIONS: readonly Occasion[] = [
   { title: /^sync .*scrubber/, faults: thrice('scrub'), shape: ONE },
   {
     title:
-      /^rule (a removed pack|compaction trusts a removed|a pack with the only)|compact: \(await index/,
+      /^rule (a removed pack|compaction trusts a removed|a pack with the only)|compact: \(await/,
     faults: thrice('deleted pack that is open'),
     shape: { ...ONE, ...BUSY },
   },

@@ -89,7 +89,7 @@ test('a member of a group signs in, and has its rights until it leaves the group
   await kcadm(`delete groups/${idOf('groups')} -r staff`);
   await saveAccessToken();
   await assert.rejects(sh('rm -r .aws; aws s3 ls photos', role), /no policy in the claim "groups"/);
-  // That token cannot tell whether UserInfo has the claim, and so changes nothing. The console asks.
+  // UserInfo may still have the claim, so that token has changed nothing. The console asks it.
   assert.match(await sh('aws s3 ls photos', key), / a$/m);
   await signIn((page) => page.getByText('no policy in the claim "groups"').waitFor());
   await assert.rejects(sh('aws s3 ls photos', key), /AccessDenied/);
