@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { RaftClient } from '../../client/index.js';
 import { getCounter } from '../../examples/counter/index.js';
 import type { WrittenFile } from '../../examples/filestore/index.js';
+import { TimeoutIOException } from '../../protocol/exceptions.js';
 import type { RaftGroupId } from '../../protocol/ids.js';
 import { join } from '../../storage/paths.js';
 import { CliError } from '../cli-error.js';
@@ -17,8 +18,14 @@ const POLL_MS = 50;
 async function appliedIndices(client: RaftClient, cluster: Cluster): Promise<number[]> {
   return Promise.all(
     cluster.servers.map(async ({ id }) => {
-      const info = await client.groupManagement(id).info(client.groupId);
-      return info.logInfo.applied?.index ?? -1;
+      try {
+        const info = await client.groupManagement(id).info(client.groupId);
+        return info.logInfo.applied?.index ?? -1;
+      } catch (error) {
+        // On a busy machine, a server that catches up may reply late. The demo has a deadline.
+        if (error instanceof TimeoutIOException) return -1;
+        throw error;
+      }
     }),
   );
 }
