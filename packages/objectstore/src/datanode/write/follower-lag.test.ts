@@ -25,3 +25,7 @@ test('a follower that crawls past an old commit index still lags', () => {
 test('a follower that has all that is committed does not lag, however late it got that', () => {
   deepEqual(verdictsOf([0, 0, 10], [4000, 0, 20], [9000, 20, 20]), [false, true, false]);
 });
+
+test('a follower does not lag only because the heartbeats are rare', () => {
+  deepEqual(verdictsOf([0, 9, 10], [5000, 19, 20], [10_000, 29, 30]), [false, false, false]);
+});

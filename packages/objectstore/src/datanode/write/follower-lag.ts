@@ -5,8 +5,10 @@ const LAG_MS = 3000;
 interface Mark {
   readonly index: number;
   readonly atMs: number;
-  /** The follower reached the mark before this one late, and has not caught up since. */
+  /** The follower had missed the mark before this one, and still lacked later entries. */
   readonly isBehind: boolean;
+  /** The follower was seen without it after `LAG_MS`. A late look alone proves nothing. */
+  isMissed?: true;
 }
 
 interface FollowerIndex {
@@ -22,10 +24,11 @@ export class FollowerLag {
   among(followers: readonly FollowerIndex[], commitIndex: number, nowMs: number): string[] {
     return followers.flatMap(({ peerId, matchIndex }) => {
       const mark = this.#marks.get(peerId);
-      const isLate = mark !== undefined && nowMs - mark.atMs > LAG_MS;
-      if (mark !== undefined && matchIndex < mark.index)
-        return isLate || mark.isBehind ? peerId : [];
-      const isBehind = isLate && matchIndex < commitIndex;
+      if (mark !== undefined && matchIndex < mark.index) {
+        if (nowMs - mark.atMs > LAG_MS) mark.isMissed = true;
+        return mark.isMissed || mark.isBehind ? peerId : [];
+      }
+      const isBehind = mark?.isMissed === true && matchIndex < commitIndex;
       this.#marks.set(peerId, { index: commitIndex, atMs: nowMs, isBehind });
       return isBehind ? peerId : [];
     });
