@@ -42,7 +42,7 @@ const command = new Command('npm run mutants -- --store')
   .option('--from <seed>', 'the first seed', wholeNumber, 1)
   .option('--no-exceptions', 'searches by seeds also for the mutants that a named test finds')
   .addOption(
-    new Option('--by <judge>', 'runs only those that it finds').choices(['seeds', 'tests']),
+    new Option('--by <judge>', 'runs the mutants of one judge').choices(['seeds', 'tests']),
   )
   .addOption(new Option('--half <number>', 'runs one half, beside the other').choices(['1', '2']))
   .option('--shrink', 'prints the shortest timeline found for each mutant')
@@ -54,10 +54,10 @@ type Program = Awaited<ReturnType<typeof loadProgram>>;
 
 /** A mutant that no seed has found yet. */
 interface Sought {
-  /** Its number in the program. */
+  /** The number of the mutant's switch in the program. */
   readonly number: number;
   readonly title: string;
-  /** How many runs it has survived. */
+  /** How many runs the mutant has survived. */
   survived: number;
 }
 

@@ -7,7 +7,7 @@ interface Mark {
   readonly atMs: number;
   /** The follower had missed the mark before this one, and still lacked later entries. */
   readonly isBehind: boolean;
-  /** The follower was seen without it after `LAG_MS`. A late look alone proves nothing. */
+  /** The follower still lacked this index at a heartbeat more than `LAG_MS` after `atMs`. */
   isMissed?: true;
 }
 

@@ -33,7 +33,7 @@ interface Member {
   isNew: boolean;
   /** All is sealed but the containers of a missing disk, for which the log is kept. */
   isWaiting?: boolean;
-  /** Present while it leads. */
+  /** Present while this member leads the pipeline. */
   lag?: FollowerLag | undefined;
 }
 
