@@ -114,6 +114,11 @@ const SECOND_DEFENCES: readonly Exception[] = [
     test: ['datanode/storage/deletion.test.ts', 'a pack stays'],
   },
   {
+    mutant: 'rule network: no member forwards a call',
+    reason: 'A leader that its callers cannot reach also hands over, which restores the service.',
+    test: ['rpc/control/connections.io.test.ts', 'a member forwards a call'],
+  },
+  {
     mutant: 'rule a log goes for a seal',
     reason: 'It needs a copy of every absent container of a pipeline to begin within one flush.',
     test: ['datanode/write/pipelines.test.ts', 'a log stays until a seal'],
@@ -214,6 +219,18 @@ const OUT_OF_REACH: readonly Exception[] = [
     mutant: 'rule a write is repeated after its fsync',
     reason: 'It needs a failed fsync, a restart and the same commit again, before the close.',
     test: ['datanode/pack-damage.io.test.ts', 'takes no write after a failed fsync'],
+  },
+  {
+    mutant: 'rule reply: a deleted bucket keeps the bytes',
+    reason:
+      'It needs the deletion of a bucket that has no key, but a part of an unfinished upload.',
+    test: ['om/multipart.test.ts', 'parts are freed'],
+  },
+  {
+    mutant:
+      'guard scm/review/deletions.ts obstacleToDeletion: all.some(({ report }) => report.state',
+    reason: 'It needs a closed, empty container whose last open shard takes a piece meanwhile.',
+    test: ['scm/review/deletion-guards.test.ts', 'an empty container stays'],
   },
   {
     mutant: 'rule a tombstone covers',

@@ -101,6 +101,11 @@ export const ORPHAN_EXCEPTIONS: readonly Exception[] = [
     test: ['datanode/orphans/adoption.slow.test.ts', 'is made durable'],
   },
   {
+    mutant: 'sync datanode/orphans/adoption.ts adoptRecords:',
+    reason: 'It needs a rebuild that is killed before its fsync, a compaction and a power failure.',
+    test: ['datanode/orphans/adoption.test.ts', 'await an fsync'],
+  },
+  {
     mutant: 'rule a folder that is put back',
     reason: 'The operator of a run puts nothing back while its node runs.',
     test: ['client/fsck/spare-folders.slow.test.ts', 'away at the start'],

@@ -4,7 +4,6 @@
  * The first piece of a shard puts that into the row, and so waits for a flush of the index.
  */
 
-import { levelOf } from '../../db/levels.js';
 import type { Transaction } from '../../db/types.js';
 import { MAX_BLOCK_BYTES } from '../../model/blocks.js';
 import { type Chunk, chunkOf, digestOf, lengthOf, matchesChunk } from '../../model/checksums.js';
@@ -24,7 +23,7 @@ import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
 import { type NewRecord, packBytesForPieces } from '../storage/packs.js';
 import { type Block, createPiece } from '../storage/rows.js';
-import { encodeTrailer, indexed, TRAILER_LEVEL } from '../storage/trailers.js';
+import { encodeTrailer, indexed, mayWriteTrailers } from '../storage/trailers.js';
 
 const NO_BYTES = new Uint8Array(0);
 const NO_CHUNK = chunkOf(0, NO_BYTES);
@@ -154,8 +153,7 @@ export class ShardWrites {
 
   /** Also a piece that waits for its row gets one, from which a restore can rebuild that row. */
   #trailerOf(container: Container, piece: Block): Buffer | undefined {
-    const hasLevel = levelOf(this.#environment.index) >= TRAILER_LEVEL;
-    return hasLevel ? encodeTrailer(container, piece) : undefined;
+    return mayWriteTrailers(this.#environment.index) ? encodeTrailer(container, piece) : undefined;
   }
 
   async #acknowledge(container: Container, request: DatanodeRequest, isRepeatable: boolean) {
@@ -190,7 +188,7 @@ export class ShardWrites {
     const from = pack ?? container.row.unindexedFrom ?? 0;
     const addRow = (tx: Transaction): void => {
       container.replace(tx, localId, [undefined, block]);
-      container.recordPiece(tx, commitSequenceId, levelOf(tx) >= TRAILER_LEVEL ? from : undefined);
+      container.recordPiece(tx, commitSequenceId, mayWriteTrailers(tx) ? from : undefined);
     };
     const isRepeatable = hasTrailer && this.#recoverable.has(container);
     index.write(addRow, { isRepeatable });

@@ -15,6 +15,7 @@
 import * as v from 'valibot';
 import type { Database } from '../../db/database.js';
 import { levelOf } from '../../db/levels.js';
+import type { Reader } from '../../db/types.js';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import {
   ChecksumType,
@@ -65,9 +66,13 @@ function oneChunkOf({ chunks, length }: Block): Chunk | undefined {
 const detachableOf = (piece: Block): Chunk | undefined =>
   (piece.whole?.length ?? 0) > SMALL_BLOCK_BYTES ? oneChunkOf(piece) : undefined;
 
+/** Earlier releases cannot read a trailer, so none is written until the upgrade is final. */
+export const mayWriteTrailers = (index: Pick<Reader, 'get'>): boolean =>
+  levelOf(index) >= TRAILER_LEVEL;
+
 /** The trailer of a block that is about to be stored, if one makes its row smaller. */
 export function trailerFor(index: Database, shard: Shard, block: Block): Buffer | undefined {
-  const isWanted = levelOf(index) >= TRAILER_LEVEL && detachableOf(block) !== undefined;
+  const isWanted = mayWriteTrailers(index) && detachableOf(block) !== undefined;
   return isWanted ? encodeTrailer(shard, block) : undefined;
 }
 

@@ -52,7 +52,7 @@ export const CODING_OCCASIONS: readonly Occasion[] = [
     shape: { ...CODED, largePercent: 0 },
   },
   {
-    title: /^rule coding: shards are never/,
+    title: /^rule coding: (shards are never|a shard stays open)/,
     faults: ['restore of one node'],
     shape: { ...CODED, largePercent: 100, containerBlocks: 30, operations: ['put', 'get'] },
   },

@@ -3,6 +3,16 @@ import { BUSY, CHURN, CODED_ONE, type Occasion, ONE, THREE, thrice } from './occ
 
 export const DISK_OCCASIONS: readonly Occasion[] = [
   {
+    title: /^rule a replaced folder goes|^guard .* remove(Replaced)?:/,
+    faults: ['flipped bits in every replacement'],
+    // The final scrub must not find the flipped bits before the node has judged the folders.
+    afterMs: 20_000,
+    shape: {
+      ...{ ...CODED_ONE, redundancy: 'mirror-2', scrubIntervalMs: 600_000 },
+      ...{ clients: 1, operations: ['put'] },
+    },
+  },
+  {
     title: /^guard .*(isReadOnly|isWritable)/,
     faults: ['read-only drive', 'read-only drive'],
     gapMs: 6000,
@@ -20,12 +30,6 @@ export const DISK_OCCASIONS: readonly Occasion[] = [
     title: /#removeConfirmed: !this|^rule (an old index|a start removes any)/,
     faults: ['meddling in a move'],
     shape: { ...ONE, disks: 2, containerBlocks: 4 },
-  },
-  {
-    title: /^rule a replaced folder goes|^guard .* remove(Replaced)?:/,
-    faults: ['flipped bits in every replacement'],
-    afterMs: 9000,
-    shape: { ...CODED_ONE, redundancy: 'mirror-2', scrubIntervalMs: 600_000, operations: ['put'] },
   },
   { title: /^sync .* formatDisk:/, faults: ['added disk'], shape: ONE },
   { title: /^sync .* writeOffDisk:/, faults: ['replaced disk'], shape: { ...ONE, disks: 2 } },

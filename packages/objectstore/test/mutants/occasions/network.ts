@@ -3,7 +3,6 @@ import { type Occasion, THREE } from './occasion.js';
 
 const FAULTS: readonly (readonly [RegExp, string])[] = [
   [/^rule network: a leader that/, 'firewall'],
-  [/^rule network: no member forwards/, 'cut link'],
   [/^rule network: a node serves/, 'exchanged names'],
   [/^rule network: a silent/, 'forgotten connections'],
   [/^rule network: a stream waits/, 'slow links'],

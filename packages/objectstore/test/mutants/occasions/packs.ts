@@ -7,7 +7,10 @@ export const PACK_OCCASIONS: readonly Occasion[] = [
     title: /^rule .* checksum thread/,
     faults: thrice('gateway thread hangs'),
     afterMs: 1500,
-    shape: { ...ONE, clients: 2, operations: ['put'], largePercent: 50, gatewayThreads: 1 },
+    shape: {
+      ...{ ...THREE, writesThrough: true, gatewayThreads: 1 },
+      ...{ clients: 2, operations: ['put'], largePercent: 50 },
+    },
   },
   {
     title: /^sync .*refill.* #store:/,
@@ -22,7 +25,7 @@ export const PACK_OCCASIONS: readonly Occasion[] = [
     shape: { ...ONE, ...BUSY },
   },
   {
-    title: /compact: container\.integrity/,
+    title: /compact: container\.integrity|^rule compaction ignores/,
     faults: ['lone start after a failed compaction'],
     afterMs: 8000,
     shape: { ...THREE, ...BUSY },
@@ -42,18 +45,6 @@ export const PACK_OCCASIONS: readonly Occasion[] = [
     faults: ['failed disk in a compaction'],
     afterMs: 8000,
     shape: { ...THREE, ...BUSY },
-  },
-  {
-    title: /^sync .* adoptRecords:/,
-    faults: [
-      'flipped bits on a node that is away',
-      'flipped bits on a node that is away',
-      'failed disk in a compaction',
-      'failed disk in a compaction',
-    ],
-    gapMs: 1200,
-    afterMs: 7000,
-    shape: { ...THREE, joiners: 1, containerBlocks: 30, scrubIntervalMs: 600_000, largePercent: 2 },
   },
   {
     title: / recordCorruption:/,
@@ -82,7 +73,6 @@ export const PACK_OCCASIONS: readonly Occasion[] = [
     faults: ['lost logs beside a node that is down'],
     shape: THREE,
   },
-  { title: /^rule compaction ignores/, faults: ['failed fsync in a compaction'], shape: THREE },
   {
     title: /^rule (a datanode serves|compaction removes)/,
     faults: thrice('flipped bit in a block'),

@@ -53,7 +53,12 @@ export const RECOVERY_OCCASIONS: readonly Occasion[] = [
     shape: ONE,
   },
   { title: /^rule a former member/, faults: ['recovery from one member'], shape: THREE },
-  { title: /^rule each restored/, faults: ['restore from the disks'], shape: THREE },
+  {
+    title: /^rule each restored/,
+    faults: ['restore from the disks'],
+    afterMs: 3000,
+    shape: { ...THREE, clients: 1 },
+  },
   { title: /^sync .* #finishSwap:/, faults: ['return to a backup'], shape: ONE },
   { title: /^rule a repair removes/, faults: ['restore from the disks'], shape: ONE },
 ];

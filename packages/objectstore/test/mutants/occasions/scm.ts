@@ -13,11 +13,6 @@ export const SCM_OCCASIONS: readonly Occasion[] = [
     shape: { ...CODED, ...CHURN, largePercent: 50 },
   },
   {
-    title: /obstacleToDeletion: all.*'open'/,
-    faults: [],
-    shape: { ...CODED, ...CHURN, largePercent: 50 },
-  },
-  {
     title: /obstacleToDeletion: !intact/,
     faults: ['flipped bit in a block', 'replaced disk'],
     shape: { ...ONE, ...CHURN, containerBlocks: 30, scrubIntervalMs: 4000 },

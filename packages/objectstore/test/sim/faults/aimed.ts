@@ -1,12 +1,13 @@
 /** Faults that are certain to hit what a test or a mutant needs. No seed draws them. */
 
+import { posix } from 'node:path';
 import type { DiskFaults } from 'kontiki/internal/simulator';
 import { S3_VOLUME } from '#src/model/namespace.js';
 import { pick } from '../scenario.js';
 import { command } from '../workload/client.js';
 import { copiesOf, describeBlock, replicasAmong } from '../workload/copies.js';
 import { S3Endpoint } from '../workload/endpoints.js';
-import type { Machine } from '../world/machine.js';
+import { DISK_PATHS, type Machine } from '../world/machine.js';
 import { fsyncsOf } from './coincidences.js';
 import { goBack } from './disasters.js';
 import { failing } from './disk-faults.js';
@@ -97,14 +98,24 @@ async function moveAfterJoins({ run, tell }: FaultContext): Promise<void> {
   if (!(await run.until(isDone, 30_000))) run.fail('recovery', 'a move has not ended in 30 s');
 }
 
-/** Every rebuilt shard rots, long enough before its former disk returns for a check to see it. */
+/**
+ * Every rebuilt shard rots, long enough before its former disk returns for a check to see it. One
+ * file of each former folder rots too, because an intact folder would be used again (O-13i).
+ */
 function rotAllReplacements(context: FaultContext): Promise<void> {
   const { run, machine, tell } = context;
+  const [away] = machine.locate(DISK_PATHS[0]);
   return rotReplacements(context, async () => {
-    for (const volume of machine.blockVolumes) {
+    const rottenFolders = new Set<string>();
+    for (const volume of new Set([away, ...machine.blockVolumes])) {
       for (const [path, file] of volume.blockFiles) {
-        const isRebuilt = volume.tree.find(path.replace(/[^/]+$/, 'manifest')) !== undefined;
-        if (!isRebuilt || !/\.(pack|block)$/.test(path) || file.sizeBytes === 0) continue;
+        const folder = posix.dirname(path);
+        const isDue =
+          volume === away
+            ? !rottenFolders.has(folder)
+            : volume.tree.find(`${folder}/manifest`) !== undefined;
+        if (!isDue || !/\.(pack|block)$/.test(path) || file.sizeBytes === 0) continue;
+        if (volume === away) rottenFolders.add(folder);
         tell(`a bit flips in the middle of ${volume.name}${path}`);
         run.tolerance.harm(machine, [volume], () => file.rot(file.sizeBytes >> 1, 0), true);
       }
