@@ -1,8 +1,11 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { readdirSync, renameSync } from 'node:fs';
 import { test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
+import { Database } from '../../db/database.js';
 import { assertReadable, replicated, TestShardSet } from '../coding/shards.test-support.js';
 import { Datanodes, logged, until } from '../datanodes.test-support.js';
+import { Container } from '../storage/container.js';
 
 /** The second node has two shards rebuilt on another disk. It is stopped, with the first back. */
 async function rebuiltElsewhere(cluster: Datanodes) {
@@ -45,6 +48,34 @@ test('returned shards are durably in use before their copies go (O-13i)', async 
   await until('no former folder', async () => (await node.role!.unaccounted()).length === 0);
   equal(returns(), 2, 'the index had lost a return');
   for (const one of layouts) await assertReadable(cluster, one, blocks);
+});
+
+test('a copy stays until the index has flushed the return of its shard (O-13i)', async (t) => {
+  await using cluster = await Datanodes.start(3, { settings: { diskCheckMs: 20 } });
+  const { node, other } = await rebuiltElsewhere(cluster);
+  const { commitMove } = Container.prototype;
+  const { flush } = Database.prototype;
+  let held: Promise<void> | undefined;
+  let release = () => {};
+  t.mock.method(Container.prototype, 'commitMove', function (...args) {
+    held ??= new Promise((resolve) => {
+      release = resolve;
+    });
+    return commitMove.apply(this, args);
+  });
+  t.mock.method(Database.prototype, 'flush', async function (...args) {
+    await held;
+    return await flush.apply(this, args);
+  });
+  const copies = () => readdirSync(`${other}/containers`).length;
+  await node.start();
+  await until('the first return', () => held !== undefined);
+  // The node checks its disks many times meanwhile.
+  await delay(500);
+  const copiesWhileHeld = copies();
+  release();
+  equal(copiesWhileHeld, 2);
+  await until('the removal of the copies', () => copies() === 0);
 });
 
 test('a returned shard with a flipped bit is removed, and its copy stays (O-13i)', async () => {

@@ -79,14 +79,14 @@ const TESTED: readonly (readonly [...Row, test: string])[] = [
     'rebuild/rebuild.ts',
     'container.row.unindexedFrom === undefined',
     'true',
-    'after a crash',
+    'were complete: a crash',
   ],
   [
     'a stop leaves them in doubt',
     'datanode.ts',
     'this.#containers.closeShards()',
     'undefined',
-    'after a stop',
+    'were complete: a stop',
   ],
   [
     'a write-off adopts their folder',

@@ -106,8 +106,12 @@ export const REBUILD_EXCEPTIONS: readonly Exception[] = [
     reason: 'It needs rot in the middle of a large piece, on a drive that is away.',
     test: [RETURN_TESTS, 'a returned shard with a flipped bit'],
   },
+  {
+    mutant: 'sync datanode/orphans/homecoming.ts returnHome:',
+    reason: 'A startup that misses the rebuilt folder verifies the returned one, and uses it.',
+    test: [RETURN_TESTS, 'a copy stays until the index has flushed'],
+  },
   ...[
-    'sync datanode/orphans/homecoming.ts returnHome:',
     'sync datanode/orphans/homecoming.ts verifiedChanges: file',
     'sync datanode/orphans/homecoming.ts verifiedChanges: fs',
     'guard datanode/orphans/orphans.ts removeReplaced: this.#isHome',
