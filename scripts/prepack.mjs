@@ -16,6 +16,7 @@ import { includePackages, removeIncludedPackages } from './lib/included-packages
 import { linkedPaths, withoutDeadLinks } from './lib/links.mjs';
 import { unreachableDeclarations } from './lib/reachable-declarations.mjs';
 import { manualOf } from './lib/root-manifest.mjs';
+import { unusedStubs } from './lib/unused-stubs.mjs';
 import { inDependencyOrder, manifestOf, workspaces } from './lib/workspaces.mjs';
 
 const home = realpathSync(process.cwd());
@@ -51,10 +52,11 @@ function build(...options) {
   }
 }
 
-/** They are half of all, and no user's compiler ever reads them. */
-function leaveOutUnreachableDeclarations() {
+/** No user's compiler reads half of the declarations, and no program imports most of the stubs. */
+function leaveOutUnreachableFiles() {
   for (const built of inDependencyOrder(workspaces(), [target])) {
-    const lines = unreachableDeclarations(built.home).map((path) => `/${path}\n`);
+    const stubs = built.manifest.name === 'kontiki' ? unusedStubs(built.home) : [];
+    const lines = [...unreachableDeclarations(built.home), ...stubs].map((path) => `/${path}\n`);
     writeFileSync(join(built.home, 'dist', '.npmignore'), lines.join(''));
   }
 }
@@ -88,7 +90,7 @@ if (process.argv.includes('--clean')) {
 } else if (!(isRoot && isWorkInCheckout())) {
   build();
   build('--declarations');
-  leaveOutUnreachableDeclarations();
+  leaveOutUnreachableFiles();
   // The root is installed as `kontiki`, so the store in it finds the library by that name.
   if (target === STORE) includePackages(['kontiki-console', ...(isRoot ? [] : ['kontiki'])]);
   if (!isRoot) {

@@ -8,7 +8,7 @@
 import { readFileSync } from 'node:fs';
 import { join, posix, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { build } from 'esbuild';
+import { build, transform } from 'esbuild';
 import { withFastBindings } from './fast-bindings.mjs';
 import { bundleProgram, EMBEDDED, embeddedPrograms, PROGRAMS } from './programs.mjs';
 
@@ -19,6 +19,7 @@ const ENTRY = 'index.js';
 const PROTOBUF = '@bufbuild/protobuf';
 /** Marks the target of a dynamic import, which stays outside of the bundle. */
 const LAZY = 'dist:';
+const INNER_COMMENT = /^ +(?:\/\*\*(?:[^*]|\*(?!\/))*\*\/|\/\/ .*)$/gm;
 const LAZY_DESCRIPTORS = fileURLToPath(new URL('./lazy-descriptors.mjs', import.meta.url));
 
 const sourceOf = (module) => module.replace(/\.js$/, '.ts');
@@ -93,6 +94,21 @@ function restoredNames(bundle, modules, compiled) {
     .join('');
 }
 
+/**
+ * Empties the lines of the comments that the bundler keeps inside classes and objects. They are a
+ * tenth of the bundle, which every process holds in memory. No code moves, so the source map holds.
+ */
+async function withoutInnerComments(code) {
+  const shorter = code.replace(INNER_COMMENT, (comment) => comment.replace(/[^\n]/g, ''));
+  const [before, after] = await Promise.all(
+    [code, shorter].map((text) => transform(text, { minifyWhitespace: true })),
+  );
+  if (before.code === after.code) return shorter;
+  throw new Error(
+    'a template string has a line that looks like a comment: write it in another way',
+  );
+}
+
 /** The copyright notices of the bundled dependency, which the bundler drops with all comments. */
 function noticesOf(home, inputs) {
   const notices = Object.keys(inputs)
@@ -110,10 +126,11 @@ function noticesOf(home, inputs) {
  */
 export async function bundleLibrary(home, compiled, isTuned = false) {
   const modules = modulesOf(compiled);
-  // The bundle exports `name` of its module number 7 as `name$7`.
-  const parts = modules.map((module, i) => ({
+  // Several modules may export the same name, so the bundle numbers them: `$_0`, `$_1` and so on.
+  let count = 0;
+  const parts = modules.map((module) => ({
     module,
-    pairs: namesOf(module, compiled).map((name) => [name, `${name}$${i}`]),
+    pairs: namesOf(module, compiled).map((name) => [name, `$_${count++}`]),
   }));
   const reExport = (pairs, from) =>
     `export { ${pairs.map((pair) => pair.join(' as ')).join(', ')} } from '${from}';\n`;
@@ -142,7 +159,7 @@ export async function bundleLibrary(home, compiled, isTuned = false) {
   const entrySource = readFileSync(join(home, 'src', sourceOf(ENTRY)), 'utf8');
   const body = isTuned ? withFastBindings(code, sources, entrySource) : code;
   const files = new Map([
-    [BUNDLE, `${body}${ending}//# sourceMappingURL=${BUNDLE}.map\n`],
+    [BUNDLE, `${await withoutInnerComments(body)}${ending}//# sourceMappingURL=${BUNDLE}.map\n`],
     [`${BUNDLE}.map`, textOf('.map')],
   ]);
   for (const { module, pairs } of parts) {
