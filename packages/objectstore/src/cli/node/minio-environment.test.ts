@@ -1,6 +1,43 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { minioSettings } from './minio-environment.js';
+import { isBrowserOff, minioDeclarations, minioSettings } from './minio-environment.js';
+import { declarationsOf } from './start-options.js';
+
+function setVariables(t, variables) {
+  Object.assign(process.env, variables);
+  t.after(() => {
+    for (const name of Object.keys(variables)) delete process.env[name];
+  });
+}
+
+test('a start names each switch that is neither on nor off', async (t) => {
+  setVariables(t, {
+    MINIO_IDENTITY_OPENID_ENABLE_imported: 'on # for the staff',
+    MINIO_NOTIFY_WEBHOOK_ENABLE_A: 'onn',
+    MINIO_NOTIFY_WEBHOOK_ENABLE_B: 'off',
+    MINIO_BROWSER: 'off # too risky',
+  });
+  const logged = [];
+  await declarationsOf({}, { log: (_, text) => logged.push(text) });
+  const named = logged.flatMap((text) => {
+    const [, name, effect] = /^(\w+) must be on or off.*counts as (\w+)/.exec(text) ?? [];
+    return name ? `${name} ${effect}` : [];
+  });
+  assert.deepEqual(named.sort(), [
+    'MINIO_BROWSER on',
+    'MINIO_IDENTITY_OPENID_ENABLE_imported off',
+    'MINIO_NOTIFY_WEBHOOK_ENABLE_A off',
+  ]);
+});
+
+test('a switch may keep the quotes of a Compose file', (t) => {
+  setVariables(t, {
+    MINIO_NOTIFY_WEBHOOK_ENABLE_A: '"on"',
+    MINIO_NOTIFY_WEBHOOK_ENDPOINT_A: 'http://127.0.0.1:1/',
+    MINIO_BROWSER: "'off'",
+  });
+  assert.deepEqual([minioDeclarations().webhooks.length, isBrowserOff()], [1, true]);
+});
 
 test("MinIO's expiry of uploads is read or refused, and never made shorter", (t) => {
   t.after(() => delete process.env['MINIO_API_STALE_UPLOADS_EXPIRY']);

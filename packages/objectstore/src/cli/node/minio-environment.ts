@@ -4,7 +4,7 @@ import { badArgument } from 'kontiki/cli';
 import { resolve } from 'kontiki/internal';
 import type { Credentials } from '../../client/access/access-keys.js';
 import type { Declarations } from '../../client/access/declarations.js';
-import { OFF, ON } from '../../client/access/declared-providers.js';
+import { OFF, ON, switchOf } from '../../client/access/declared-providers.js';
 import { parseDuration } from '../arguments.js';
 import { readTextFile } from '../text-files.js';
 
@@ -14,6 +14,8 @@ const AUDIT = /^MINIO_AUDIT_WEBHOOK_(ENABLE|ENDPOINT|AUTH_TOKEN|BATCH_SIZE)(_.+)
 const SECRET = /^MINIO_(ROOT_USER|ROOT_PASSWORD|ACCESS_KEY|(KMS_)?SECRET_KEY)(_FILE)?$/;
 const OTHER = /^MINIO_(DOMAIN|DEFAULT_BUCKETS|KMS_AUTO_ENCRYPTION|PROMETHEUS_AUTH_TYPE)$/;
 const API = /^MINIO_API_(CORS_ALLOW_ORIGIN|STALE_UPLOADS_EXPIRY)$/;
+
+const LENIENT_SWITCH = /^MINIO_(BROWSER|(NOTIFY_WEBHOOK|IDENTITY_OPENID)_ENABLE(_.+)?)$/;
 
 const DOCKER_SECRETS = '/run/secrets';
 /** MinIO's image sets these variables itself, so each counts only if its file exists. */
@@ -83,7 +85,22 @@ export function isAutoEncryptionOn(): boolean {
   throw badArgument(`MINIO_KMS_AUTO_ENCRYPTION must be on or off, and not ${value}`);
 }
 
-export const isBrowserOff = (): boolean => OFF.test(process.env['MINIO_BROWSER']?.trim() ?? '');
+export const isBrowserOff = (): boolean =>
+  OFF.test(unquoted(process.env['MINIO_BROWSER']?.trim() ?? ''));
+
+/**
+ * Names each switch whose value is neither on nor off, as with a comment after it. Earlier releases
+ * have started with such values, so they are no errors.
+ */
+export function switchWarnings(): string[] {
+  return Object.entries(process.env).flatMap(([name, given = '']) => {
+    const value = unquoted(given.trim());
+    if (!LENIENT_SWITCH.test(name) || value === '' || ON.test(value) || OFF.test(value)) return [];
+    const effect = name === 'MINIO_BROWSER' ? 'on' : 'off';
+    const shown = JSON.stringify(value.slice(0, 60));
+    return `${name} must be on or off, and not ${shown}. It counts as ${effect} until you correct it`;
+  });
+}
 
 /** The list form of a Compose file leaves the quotes in the value. */
 export const unquoted = (value: string): string => value.replace(/^(["'])(.*)\1$/, '$2');
@@ -157,7 +174,7 @@ function anonymousPolicy(bucket: string, name: string): string | object {
 export function minioDeclarations(): Declarations {
   const webhooks = Object.entries(process.env).flatMap(([key, value = '']) => {
     const [, field, name] = WEBHOOK.exec(key) ?? [];
-    if (field !== 'ENABLE' || !ON.test(value)) return [];
+    if (field !== 'ENABLE' || switchOf(value) !== true) return [];
     const named = (part: string): string => `MINIO_NOTIFY_WEBHOOK_${part}${name ? `_${name}` : ''}`;
     const url = variable(named('ENDPOINT'));
     const token = variable(named('AUTH_TOKEN'));

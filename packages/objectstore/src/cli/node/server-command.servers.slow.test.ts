@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -33,7 +33,8 @@ test("`server` takes MinIO's addresses, certificates and default buckets", async
   const server = `node "$COMMAND_PATH" minio --quiet server data --port ${port}`;
   await assert.rejects(sh(server, { MINIO_DEFAULT_BUCKETS: 'a:all' }), /or public, and not all/);
   const node = start(
-    `${server} --certs-dir . -idle-timeout 1m --anonymous --allow-anonymous-writes`,
+    `${server} --certs-dir . -idle-timeout 1m --anonymous --allow-anonymous-writes ` +
+      '--access-log requests.log --log-level info',
   );
   t.after(async () => {
     await node.stop();
@@ -55,6 +56,9 @@ test("`server` takes MinIO's addresses, certificates and default buckets", async
     'closed 403 403 403\ndown 403 403 403\ndrop 200 403 403\nopen 200 200 200\n' +
       'made 403 403 403\nblocks 404 404 404\n',
   );
+  assert.match(node.output(), / INFO /);
+  const requests = () => readFileSync(join(folder, 'requests.log'), 'utf8');
+  await eventually('the access log has the upload', async () => requests().includes('PutObject'));
 
   await using store = await ObjectStore.connect(`127.0.0.1:${port}`);
   const names = async () => (await store.listBuckets()).map(({ name }) => name);

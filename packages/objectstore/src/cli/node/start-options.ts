@@ -24,6 +24,7 @@ import {
   minioDeclarations,
   minioRoot,
   minioSettings,
+  switchWarnings,
   variable,
 } from './minio-environment.js';
 import { minioProviders } from './minio-providers.js';
@@ -259,6 +260,7 @@ export async function declarationsOf(
   logger: Logger,
 ): Promise<Declarations | undefined> {
   const { providers, used } = minioProviders(logger);
+  for (const warning of switchWarnings()) logger.log('warn', warning);
   used.push(...(flags.usedVariables ?? []));
   const ignored = ignoredVariables().filter((name) => !used.includes(name));
   if (ignored.length > 0)

@@ -262,7 +262,9 @@ export const SERVICE_FINDINGS = {
   ProviderUnusable: {
     severity: 'warning',
     fields: ['provider'],
-    meaning: 'An OpenID provider is unreachable, has another issuer, or names a missing policy.',
+    meaning:
+      'An OpenID provider is unreachable, is turned off, has another issuer, or names a missing ' +
+      'policy. Or 10,000 users are signed in, so that no new one can.',
     remedy: 'Do what the finding says. Sessions that have begun go on.',
     guides: ['single-sign-on'],
   },

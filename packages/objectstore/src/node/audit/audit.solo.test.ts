@@ -6,6 +6,7 @@ import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
+import { STS } from '@aws-sdk/client-sts';
 import { eventually } from 'kontiki/testing';
 import { ObjectStore } from '../../client/object-store.js';
 import { auditLineOf } from '../../model/audit.js';
@@ -146,6 +147,26 @@ test('every call of mc admin gives one record, with a name of its own', async ()
     names.add(api.name);
   }
   assert.equal(names.size, ADMIN_ROUTES.size);
+});
+
+test('a sign-in through STS gives one record, also when it is refused', async () => {
+  const credentials = { accessKeyId: 'bob', secretAccessKey: BOB.secret };
+  const sts = new STS({ ...store.config, credentials, maxAttempts: 1 });
+  const role = { RoleArn: 'arn:aws:iam::1:role/any', RoleSessionName: 'job' };
+  const found = [
+    await recordOf(() => sts.assumeRole(role)),
+    await recordOf(() =>
+      assert.rejects(sts.assumeRoleWithWebIdentity({ ...role, WebIdentityToken: 'secret-of-it' })),
+    ),
+  ];
+  sts.destroy();
+  assert.deepEqual(
+    found.map(({ via, api, kind, user, error }) => [via, api.name, kind, user, !!error]),
+    [
+      ['sts', 'AssumeRole', 'signIn', 'bob', false],
+      ['sts', 'AssumeRoleWithWebIdentity', 'signIn', undefined, true],
+    ],
+  );
 });
 
 test('every method of the OM gives one record for a client, and none for a node', async () => {
@@ -354,6 +375,17 @@ test('a webhook that is down delays nothing, is reported, and then gets every re
     [records, ['Bearer t']],
   );
   await eventually('the finding ends', async () => (await findings()).length === 0);
+});
+
+test('records that a webhook refuses are reported as dropped', async () => {
+  hook.status = 413;
+  await recordOf(() => root.send('PUT', '/files/refused'));
+  await eventually('status counts both records', async () =>
+    (await store.client.admin.status()).findings.some(
+      ({ code, fields }) => code === 'AuditLogBehind' && fields.records >= 2,
+    ),
+  );
+  hook.status = 200;
 });
 
 test('a renamed file is followed by a new one, which a later node searches', async () => {

@@ -12,6 +12,7 @@ import { ARN, keyPolicy, variable } from '../../model/access/policies.test-suppo
 import { startObjectStore } from '../../node/embedded.js';
 import { HttpClient, outcome } from '../../s3/test/http-client.test-support.js';
 import { eventually } from '../../s3/test/store.test-support.js';
+import { MAX_NAMED } from '../state/limits.js';
 import { assumeRole, CLIENT, newKey, startProvider } from './provider.test-support.js';
 
 const idp = await startProvider();
@@ -329,6 +330,16 @@ test("MinIO's switch ends sessions and sign-ins, and keeps the keys", async (t) 
     await signIn();
     assert.deepEqual([await put(session), await put(account)], [ENDED, expected]);
   }
+});
+
+test('at the limit of users a new one is refused, a known one is not, and status says so', async (t) => {
+  await assume({ sub: 'early', groups: 'readwrite' });
+  const limit = MAX_NAMED['signed-in users'];
+  t.after(() => Object.assign(MAX_NAMED, { 'signed-in users': limit }));
+  Object.assign(MAX_NAMED, { 'signed-in users': 1 });
+  assert.match((await assume({ sub: 'late', groups: 'readwrite' })).result, /No new user can/);
+  assert.equal(await put(await assume({ sub: 'early', groups: 'readwrite' })), '200');
+  assert.match(await findings('staff'), /No new user can sign in/);
 });
 
 test('an unverified email address escapes no limit', async () => {
