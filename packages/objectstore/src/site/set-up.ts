@@ -14,6 +14,7 @@ import {
 import { ACCESS_KEYS, type AccessKeyRow, KEYRING } from '../om/state/tables.js';
 import type { Promotion, SiteAccess, SiteJob, SiteSettings } from '../rpc/api/site-api.js';
 import { lackingOf } from './follow/follower.js';
+import { refuseHeldBack } from './follow/held-back.js';
 import { requireMasterKey } from './follow/stager.js';
 import { type Connection, Copy } from './format/copy.js';
 import { randomName } from './format/names.js';
@@ -138,6 +139,11 @@ export class SetUp {
     if (this.#role === 'standby' && applied === undefined && !site.hasOwnRows) {
       const next = '`kontiki-objectstore site sync` waits for the first one';
       throw refusal('this standby has applied no point yet', next);
+    }
+    if (applied !== undefined && follows?.delayMs !== undefined && !isAsIs) {
+      await this.#connect(accessOf(this.#host, site), async (connection) =>
+        refuseHeldBack(await Copy.open(connection), applied, follows.history),
+      );
     }
     const isEarlier = applied !== undefined && (follows?.atMs ?? follows?.delayMs) !== undefined;
     const revivedKeys = isEarlier && !isAsIs ? await this.#revivedKeys(site) : [];

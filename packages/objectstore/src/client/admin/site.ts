@@ -125,7 +125,7 @@ export class SiteCopy {
 
   /**
    * Resolves when a point has all earlier writes, and rejects if that round fails. On a standby it
-   * resolves when the latest point is applied.
+   * resolves when the latest point that its `atMs` or `delayMs` allows is applied.
    */
   async sync(options: SyncSiteOptions = {}): Promise<SiteStatus> {
     checkOptions('site.sync', options, { handsOver: flag, ...WAITING });
@@ -147,7 +147,11 @@ export class SiteCopy {
     return await this.#sync(options);
   }
 
-  /** Makes a standby, or a store that has handed over, the primary of a new history. */
+  /**
+   * Makes a standby, or a store that has handed over, the primary of a new history. Rejects with
+   * `PreconditionFailed` while `delayMs` holds back newer points. Follow again first: without
+   * `delayMs` to catch up, or with `atMs` to keep the earlier state.
+   */
   async promote(options: PromoteOptions = {}): Promise<Promotion> {
     checkOptions('site.promote', options, { detaches: flag, isAsIs: flag, ...WAITING });
     const { detaches = false, isAsIs = false } = options;

@@ -5,11 +5,14 @@ import type { DiskFaults } from 'kontiki/internal/simulator';
 import { loopSize } from '#src/common/loop-size.js';
 import type { Database } from '#src/db/database.js';
 import type { Table } from '#src/db/types.js';
+import { isStoreError, messageOf } from '#src/model/errors.js';
 import { CHANGED, COPIED, FETCHED, STAGED } from '#src/om/state/site-tables.js';
 import { ACCESS } from './judge.js';
 import { BUCKET, SECRET } from './model.js';
 import { TARGET_FAULTS } from './target.js';
 import { KEEP_MS, type Site, type TwoSites, twoSites } from './two-sites.js';
+
+const DAY_MS = 86_400_000;
 
 async function fault({ run, target, judge, first, second }: TwoSites): Promise<void> {
   const { random } = run;
@@ -367,4 +370,82 @@ twoSites('the read-back finds a pack that has rotted, and it is sent again', {},
   while (!(await first.site.status())?.verification?.damagedFiles) await run.sleep(1000);
   await world.sync(first);
   assert.ok(target.names('packs/').some((name) => !before.has(name)));
+});
+
+const DELAY_MS = 30_000;
+
+/** The standby has the object `early`. Its delay holds back the points with the object `late`. */
+async function followWithDelay(world: TwoSites): Promise<void> {
+  const { run, model, first, second } = world;
+  await second.start();
+  await world.set({ keepMs: DAY_MS });
+  await model.put(first.store, 'early');
+  await first.site.sync();
+  await run.sleep(DELAY_MS + 1000);
+  await model.put(first.store, 'late');
+  await first.site.sync();
+  await second.site.follow({ ...ACCESS, delayMs: DELAY_MS });
+}
+
+const keysAt = async (site: Site) => [...(await site.sizes()).keys()];
+
+twoSites('a delayed standby applies a point only when it is old enough', {}, async (world) => {
+  const { run, second } = world;
+  await followWithDelay(world);
+  await run.sleep(DELAY_MS - 5000);
+  await second.site.sync();
+  assert.deepEqual(await keysAt(second), ['early']);
+  await run.sleep(8000);
+  await world.assertHolds(second);
+  // The delay holds back no point now.
+  await second.site.promote();
+  await world.assertHolds(second);
+});
+
+twoSites('a delayed standby is promoted only after it has caught up', {}, async (world) => {
+  const { judge, run, model, first, second } = world;
+  await followWithDelay(world);
+  await first.site.sync({ handsOver: true });
+  await run.sleep(1000);
+  const lateState = model.states.length - 1;
+  const held = judge.points.filter(({ states }) => states.includes(lateState));
+  const applied = judge.points.at(-held.length - 1)!;
+  for (const detaches of [false, true]) {
+    await assert.rejects(second.site.promote({ detaches }), (error) => {
+      assert.ok(isStoreError(error, 'PreconditionFailed'));
+      const { heldBackPoints, heldBackMs } = error.details;
+      assert.deepEqual(
+        [heldBackPoints, heldBackMs],
+        [held.length, held.at(-1)!.atMs - applied.atMs],
+      );
+      assert.match(
+        error.message,
+        /holds back \d newer points.* 3\d seconds.*without --delay.*--at 2/,
+      );
+      return true;
+    });
+  }
+  assert.equal((await second.site.status())?.role, 'standby');
+  await second.site.follow({ ...ACCESS, discards: true });
+  assert.equal((await second.site.promote()).isFrozen, false);
+  await world.assertHolds(second);
+});
+
+twoSites('a delayed standby is promoted at the time that its refusal names', {}, async (world) => {
+  const { second } = world;
+  await followWithDelay(world);
+  const refusal = await second.site.promote().then(() => 'no refusal', messageOf);
+  assert.match(refusal, /--at \S+Z/);
+  const atMs = Date.parse(/--at (\S+Z)/.exec(refusal)![1]!);
+  await second.site.follow({ ...ACCESS, atMs, discards: true });
+  assert.equal((await second.site.promote({ detaches: true })).isFrozen, true);
+  assert.deepEqual(await keysAt(second), ['early']);
+});
+
+twoSites('a delayed standby is promoted as it is while the target is down', {}, async (world) => {
+  const { target, second } = world;
+  await followWithDelay(world);
+  target.state = 'down';
+  assert.equal((await second.site.promote({ isAsIs: true, detaches: true })).isFrozen, true);
+  assert.deepEqual(await keysAt(second), ['early']);
 });
