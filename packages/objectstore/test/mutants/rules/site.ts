@@ -148,6 +148,15 @@ const TESTED: readonly (readonly [Row, story: string])[] = [
   ],
   [
     [
+      'site, kept: files expire while the time is in doubt',
+      AUDIT,
+      'isFree && !host.isTimeInDoubt()',
+      'isFree',
+    ],
+    'time is in doubt',
+  ],
+  [
+    [
       'site, kept: an unreadable point needs nothing',
       AUDIT,
       'this.#isIncomplete = true',

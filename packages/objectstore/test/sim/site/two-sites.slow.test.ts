@@ -372,6 +372,41 @@ twoSites('the read-back finds a pack that has rotted, and it is sent again', {},
   assert.ok(target.names('packs/').some((name) => !before.has(name)));
 });
 
+twoSites("nothing expires while the store's time is in doubt", {}, async (world) => {
+  const { run, model, target, cluster, first } = world;
+  const { machine } = first.nodes[0]!;
+  const shiftClock = (days: number): void => {
+    machine.wallShiftMs = days * DAY_MS;
+    machine.process!.wallShiftMs = days * DAY_MS;
+  };
+  const verifiedMs = async () => (await first.site.status())?.verification?.timeMs ?? 0;
+  const assertKeptInDoubt = async (days: number): Promise<void> => {
+    await model.put(first.store, SECRET);
+    await first.site.sync();
+    await model.delete(first.store, SECRET);
+    await first.site.sync();
+    shiftClock(days);
+    // A deletion that has begun before the jump ends meanwhile.
+    await run.sleep(200);
+    const files = target.names('').filter((name) => !name.startsWith('probes/'));
+    await run.sleep(2 * KEEP_MS);
+    const earlierMs = await verifiedMs();
+    await run.sleep(KEEP_MS);
+    assert.ok((await verifiedMs()) > earlierMs, 'the audits continue');
+    assert.deepEqual(
+      files.filter((name) => !target.files.has(name)),
+      [],
+    );
+    assert.notDeepEqual(target.names('packs/'), []);
+  };
+  await world.set();
+  await assertKeptInDoubt(-30);
+  shiftClock(0);
+  await cluster.until('the expiry', () => target.names('packs/').length === 0);
+  // By this clock, every earlier point has expired long ago.
+  await assertKeptInDoubt(30);
+});
+
 const DELAY_MS = 30_000;
 
 /** The standby has the object `early`. Its delay holds back the points with the object `late`. */
