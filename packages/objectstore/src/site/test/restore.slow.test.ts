@@ -5,7 +5,7 @@ import { join } from 'kontiki/internal';
 import { eventually } from 'kontiki/testing';
 import { bytesOf, clientOf } from '../../minio/test/content.test-support.js';
 import type { EmbeddedStore } from '../../node/embedded.js';
-import { untilHealthy, WAIT_MS } from '../../node/test/cluster.test-support.js';
+import { QUICK, untilHealthy, WAIT_MS } from '../../node/test/cluster.test-support.js';
 import { fill, KEY, MIB, objectsIn, repliesOf, sites, verify } from './stores.test-support.js';
 
 const textOf = async ({ client }: EmbeddedStore, key: string) =>
@@ -379,4 +379,71 @@ test('a store that follows its copy gets back the blocks that it has lost', asyn
   const { movedBytes } = await admin.site.follow({ ...world.access, discards: true });
   assert.equal(movedBytes, MIB);
   assert.ok(bytes.equals(await store.client.getBytes('data', 'large')));
+});
+
+test('a first copy shows its progress, and resumes after a restart', async () => {
+  await using world = sites();
+  // Two such blocks do not fit into one pack.
+  const [count, size] = [10, 9 * MIB];
+  const options = { buckets: ['data'], transfer: { blockBytes: 16 * MIB } };
+  let store = await world.start('source', options);
+  const bytesAt = (n: number) => Buffer.alloc(size, `object ${n}`);
+  for (let n = 0; n < count; n++) await store.client.put('data', `${n}`, bytesAt(n));
+  const untilLeft = (packs: number) =>
+    eventually(
+      `the status reports that at most ${packs} packs are left`,
+      async () => {
+        const { leftBytes = 0, completeMs } = (await store.client.admin.status()).site!;
+        assert.equal(completeMs, undefined);
+        return leftBytes > 0 && leftBytes <= packs * size && leftBytes;
+      },
+      WAIT_MS,
+    );
+  await store.client.admin.site.set({ ...world.access, bytesPerSecond: size });
+  assert.ok((await untilLeft(count)) > 2 * size);
+  // At most five packs are examined and not recorded yet, so three of these eight are recorded.
+  await untilLeft(2);
+  await world.stop(store);
+  assert.deepEqual(world.files('points/'), []);
+
+  store = await world.start('source', options);
+  await untilLeft(2);
+  const { movedBytes, leftBytes } = await store.client.admin.site.sync();
+  assert.ok(movedBytes < (count - 3) * size + MIB, `${movedBytes} bytes were sent`);
+  assert.equal(leftBytes, undefined);
+  const found = await objectsIn(world.access, 'data');
+  for (let n = 0; n < count; n++) assert.ok(bytesAt(n).equals(found[n] as Buffer), `${n}`);
+});
+
+test('the copy of one disk is restored into four disks with an erasure code', async () => {
+  await using world = sites();
+  const source = await world.start('source');
+  await fill(source);
+  await source.client.admin.site.set(world.access);
+  await source.client.admin.site.sync();
+  const expected = await repliesOf(source);
+  await world.stop(source);
+
+  const disks = ['a', 'b', 'c', 'd'].map((name) => join(world.root, name));
+  const scm = { settings: { ...QUICK.scm.settings, unprotectedCloseMs: 500 } };
+  const shape = { disks, redundancy: 'rs-2-2', scm } as const;
+  const restored = await world.start('restored', shape);
+  const { admin } = restored.client;
+  await admin.site.follow(world.access);
+  await admin.site.promote();
+  const { bytes } = await admin.fsck();
+  await eventually(
+    'all blocks are erasure-coded',
+    async () => {
+      const { codedBytes = 0, unconverted } = (await admin.status()).storage?.redundancy ?? {};
+      return codedBytes >= bytes && unconverted === 0;
+    },
+    WAIT_MS,
+  );
+  assert.deepEqual(await repliesOf(restored), expected);
+  await untilHealthy(restored.client, 1);
+  await world.stop(restored);
+
+  rmSync(disks[0]!, { recursive: true });
+  assert.deepEqual(await repliesOf(await world.start('restored', shape)), expected);
 });

@@ -484,3 +484,18 @@ twoSites('a delayed standby is promoted as it is while the target is down', {}, 
   assert.equal((await second.site.promote({ isAsIs: true, detaches: true })).isFrozen, true);
   assert.deepEqual(await keysAt(second), ['early']);
 });
+
+twoSites('the copy of one node is restored into three nodes', { nodes: 3 }, async (world) => {
+  const { model, judge, first: three, second: one } = world;
+  await one.start();
+  await one.store.createBucket(BUCKET);
+  for (let n = 0; n < 8; n++) await model.put(one.store, `${SECRET}-${n}`, n % 4 === 0);
+  await one.site.set({ ...ACCESS, ...judge.settings });
+  await one.site.sync({ handsOver: true });
+  await three.site.follow(ACCESS);
+  await three.site.promote();
+  await untilLeakless(world, three);
+  assert.equal((await three.store.admin.fsck()).replicas, 3);
+  (await three.leader()).machine.losePower();
+  await world.assertHolds(three);
+});
