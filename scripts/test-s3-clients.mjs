@@ -69,7 +69,11 @@ const CLIENTS = {
   },
   'site-fire': {
     pip: ['barman==3.19.1', 'psycopg2-binary==2.9.11', 'boto3==1.45.8', 'botocore==1.45.8'],
-    helpers: [{ conda: ['restic=0.18.1'] }, { conda: ['postgresql=17'] }],
+    helpers: [
+      { conda: ['restic=0.18.1'] },
+      { conda: ['postgresql=17'] },
+      { conda: ['rclone=1.73.3'] },
+    ],
     test: '../../../site/test/fire',
   },
   'from-minio': {

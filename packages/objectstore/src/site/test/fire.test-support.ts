@@ -1,6 +1,7 @@
 /**
  * A store is destroyed while restic and Barman write to it. On a store made from its copy,
- * both must find their backups whole: `npm run test:s3-clients -- site-fire`.
+ * both must find their backups whole. After a hand-over, rclone must find every file.
+ * Run it with `npm run test:s3-clients -- site-fire`.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -132,4 +133,26 @@ test('restic and PostgreSQL are restored after their store burnt as they wrote',
     rows > 0 && count! >= rows && count === most,
     `${count} rows up to ${most}, after ${rows}`,
   );
+});
+
+test('rclone finds the bytes of every file after a hand-over', async (t) => {
+  const stores = [await startStore('giving', old, '--bucket files')];
+  t.after(() => Promise.all(stores.map((store) => store.stop())));
+  stores.push(await startStore('taking', fresh));
+  const rclone =
+    'rclone --retries 1 --s3-provider Other --s3-env-auth --s3-endpoint $ENDPOINT ' +
+    '--s3-upload-cutoff 5M';
+  await sh(`mkdir handed up; echo backups-secret > secret
+    $STORE key create admin --id backups --secret-file secret
+    $STORE site set handed --key-file handed.key --every 1d
+    echo first > up/changed; echo first > up/deleted; touch up/empty
+    ${rclone} sync up :s3:files
+    $STORE site sync`);
+  await sh('$STORE site follow handed --key-file handed.key', at(fresh));
+  await sh(`echo later > up/changed; rm up/deleted; head -c 12000000 /dev/urandom > up/parts
+    ${rclone} sync up :s3:files
+    $STORE site sync --hand-over`);
+  await sh('$STORE site promote', at(fresh));
+  const report = await sh(`${rclone} check --download up :s3:files 2>&1`, at(fresh));
+  assert.match(report, /: 0 differences found.*: 3 matching files/s);
 });
