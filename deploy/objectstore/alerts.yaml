@@ -38,7 +38,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The link from {{ $labels.instance }} to {{ $labels.peer }} has the fault {{ $labels.fault }}."
-          next: Check the firewall, the MTU or the speed of the node that several alerts share.
+          next: Check the firewall, the MTU or the speed of the node that several alerts share. `kontiki-objectstore status` lists closed ports.
       - alert: ObjectStoreDiskFailed
         expr: objectstore_datanode_failed_disks{job="objectstore"} > 0
         for: 1m

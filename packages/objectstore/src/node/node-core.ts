@@ -21,7 +21,7 @@ import type { NodeOptions } from './config/options.js';
 import type { Addresses } from './config/own-address.js';
 import { type RaftRoleName, raftPropertiesFor } from './config/raft-properties.js';
 import { observeCluster } from './health/cluster-metrics.js';
-import { membersOf } from './health/inspection.js';
+import { membersOf, portFindings } from './health/inspection.js';
 import { configurationOf, leads } from './health/leadership.js';
 import { observeTasks } from './health/task-health.js';
 import { NodeLinks } from './links/node-links.js';
@@ -299,7 +299,9 @@ export class NodeCore {
     const { runtime, logger, signal } = this.#deps;
     const leader = () => (this.roles.om && leads(this.roles.om) ? this.#client : undefined);
     observeCluster({ metrics, nodeId: this.#record.id, runtime, logger, signal, leader });
-    this.#links.observe(metrics);
+    this.#links.observe(metrics, () =>
+      portFindings(this.#record.address, { platform: this.#deps.platform, roles: this.roles }),
+    );
     observeTasks(metrics, this.#record.id, this.#scheduler, runtime);
     this.#audit?.observe(metrics, this.#record.id);
   }

@@ -19,6 +19,8 @@ export interface Fault {
   readonly isCutOff?: true;
   /** What `status` must say of the victim: the code of a finding, or the fault of a link. */
   readonly finding?: string;
+  /** The label `fault` with which another node's metrics must report its link to the victim. */
+  readonly metric?: string;
   inject(context: FaultContext): Promise<void>;
 }
 
@@ -42,7 +44,8 @@ const closing =
 
 function closedPort(offset: number): Fault {
   const port = PORTS[0] + offset;
-  return { isVariant: true, finding: 'PortsUnreachable', inject: closing([port, port]) };
+  const signs = { finding: 'PortsUnreachable', metric: 'closed-ports' } as const;
+  return { isVariant: true, ...signs, inject: closing([port, port]) };
 }
 
 export const FAULTS = {
@@ -74,6 +77,7 @@ export const FAULTS = {
   'cut-link': {
     isMild: true,
     finding: 'PortsUnreachable',
+    metric: 'cut',
     inject: ({ store, victim, peer }) => store.bed.setLinks(victim.host, { loss: 1 }, [peer.host]),
   },
   'small-mtu': {

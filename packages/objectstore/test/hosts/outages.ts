@@ -39,6 +39,13 @@ async function missingSign(
     const isCounted = /^objectstore_network_cut_off\{.*\} 1$/m.test(await victim.metrics());
     if (!isCounted) return 'its metrics do not say that the node is cut off';
   }
+  if (fault.metric !== undefined) {
+    const scrapes = await Promise.all(store.nodes.map((node) => node.metrics()));
+    const faulty = scrapes.join('').match(/^objectstore_network_faulty_link\{.*\} 1$/gm) ?? [];
+    const labels = [`peer="${victim.address}"`, `fault="${fault.metric}"`];
+    const isReported = faulty.some((line) => labels.every((label) => line.includes(label)));
+    if (!isReported) return `the metrics report these faulty links: ${faulty.join('; ')}`;
+  }
   if (fault.finding === undefined) return false;
   const { findings } = await store.status();
   const isNamed = findings.some(

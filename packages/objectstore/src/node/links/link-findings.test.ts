@@ -1,13 +1,23 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Link } from './link.js';
-import { linkFindings } from './link-findings.js';
+import { linkFindings, metricFaultsOf } from './link-findings.js';
+import type { PeerLinks } from './link-watch.js';
 import { SILENT, SLOW, SOUND } from './views.test-support.js';
 
 const LOSSY: Link = { ...SILENT, quality: 'lossy' };
 
+const linksTo = (id: string, outgoing: Link, rest: Partial<PeerLinks> = {}): PeerLinks => ({
+  peer: { id, address: `${id}:9854` },
+  outgoing,
+  incoming: undefined,
+  heardForMs: 0,
+  isReachedByOthers: false,
+  ...rest,
+});
+
 function findingsOf(outgoing: Link, incoming?: Link, { isCutOff = false, heardForMs = 9000 } = {}) {
-  const links = [{ peer: { id: 'b', address: 'b:9854' }, outgoing, incoming, heardForMs }];
+  const links = [linksTo('b', outgoing, { incoming, heardForMs })];
   return linkFindings({ isCutOff, links }, 'a:9854');
 }
 
@@ -26,6 +36,25 @@ test('a peer that is down, or has just started, has no faulty link', () => {
   assert.deepEqual(findingsOf(SOUND, SOUND), []);
   assert.deepEqual(findingsOf(SILENT), []);
   assert.deepEqual(findingsOf(SILENT, SOUND, { heardForMs: 1000 }), []);
+});
+
+test('the metric reports a cut link and closed ports, but no peer that is down', () => {
+  // The check of the ports fails for b in each case, as it does for a peer that is down.
+  const faultsOf = (...all: PeerLinks[]) => [...metricFaultsOf(all, new Set(['b:9854'])).values()];
+  const running = { isReachedByOthers: true, heardForMs: 9000 };
+  const cases = [
+    [linksTo('b', SOUND), 'closed-ports'],
+    [linksTo('b', SLOW), 'slow'],
+    [linksTo('b', SILENT, running), 'cut'],
+    [linksTo('b', SILENT, { ...running, incoming: SOUND }), 'one-way'],
+    [linksTo('b', SILENT, { ...running, incoming: SOUND, heardForMs: 1000 }), 'none'],
+    [linksTo('b', SILENT), 'none'],
+  ] as const;
+  for (const [links, fault] of cases) {
+    assert.deepEqual(faultsOf(links, linksTo('c', SOUND)), [fault, 'none']);
+  }
+  assert.deepEqual(faultsOf(linksTo('b', SILENT), linksTo('c', SILENT)), ['cut', 'cut']);
+  assert.deepEqual(faultsOf(linksTo('b', SILENT)), ['none']);
 });
 
 test('a node that is cut off says in which direction', () => {

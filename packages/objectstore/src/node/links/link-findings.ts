@@ -5,6 +5,8 @@ import { BROKEN_MS, type Link } from './link.js';
 import type { LinkWatch, PeerLinks } from './link-watch.js';
 
 type Fault = NonNullable<FindingFields['fault']>;
+/** `status` reports the two further faults as `PortsUnreachable`. */
+type MetricFault = Fault | 'cut' | 'closed-ports' | 'none';
 type Watch = Pick<LinkWatch, 'isCutOff' | 'links'>;
 
 export const LINK_METRICS = defineMetrics({
@@ -15,7 +17,9 @@ export const LINK_METRICS = defineMetrics({
     cutOff: gauge(
       '1 while the node has no working link to the others, although they reach each other',
     ),
-    faultyLink: gauge('For each peer, 1 if the link has a fault: one-way, large-packets or slow'),
+    faultyLink: gauge(
+      'For each peer, 1 if the link has a fault: one-way, large-packets, slow, cut or closed-ports',
+    ),
   },
 });
 
@@ -78,14 +82,39 @@ export function linkFindings(watch: Watch, node: string): Finding[] {
   return [finding('NodeCutOff', { node }, what, next), ...findings];
 }
 
-export function observeLinks(metrics: MetricRegistries, nodeId: string, watch: Watch): void {
+/**
+ * The fault of each link, by the peer's address. `closed` has the peers with an unreachable port.
+ *
+ * A peer that is down has an alert of its own, so a silent link counts as cut only if a third node
+ * reaches the peer. A node that reaches none of several peers hears from no third node. It reports
+ * all its links as cut, because no other node can tell that it is still running.
+ */
+export function metricFaultsOf(
+  all: readonly PeerLinks[],
+  closed: ReadonlySet<string>,
+): Map<string, MetricFault> {
+  const isAlone = all.length > 1 && all.every(({ outgoing }) => isSilent(outgoing));
+  const portFaultOf = ({ peer, outgoing, incoming, isReachedByOthers }: PeerLinks): MetricFault => {
+    if (!isSilent(outgoing)) return closed.has(peer.address) ? 'closed-ports' : 'none';
+    const isReached = incoming !== undefined && !isSilent(incoming);
+    return !isReached && (isReachedByOthers || isAlone) ? 'cut' : 'none';
+  };
+  return new Map(all.map((links) => [links.peer.address, faultOf(links) ?? portFaultOf(links)]));
+}
+
+export function observeLinks(
+  metrics: MetricRegistries,
+  nodeId: string,
+  watch: Watch,
+  closedPeers: () => ReadonlySet<string>,
+): void {
   const readers = {
     cutOff: () => Number(watch.isCutOff),
     faultyLink: () =>
-      watch.links.map((links) => {
-        const fault = faultOf(links) ?? 'none';
-        return { labels: { peer: links.peer.address, fault }, value: Number(fault !== 'none') };
-      }),
+      [...metricFaultsOf(watch.links, closedPeers())].map(([peer, fault]) => ({
+        labels: { peer, fault },
+        value: Number(fault !== 'none'),
+      })),
   };
   metrics.acquireSet(LINK_METRICS, nodeId).observe(readers, watch);
 }

@@ -46,6 +46,8 @@ export interface PeerLinks {
   readonly incoming: Link | undefined;
   /** How long the peer's views have arrived without a gap; 0 if none arrives. */
   readonly heardForMs: number;
+  /** A third node reports that the peer replies to its probes, so the peer is running. */
+  readonly isReachedByOthers: boolean;
 }
 
 const TICK_MS = PROBE_EVERY_MS / 2;
@@ -80,13 +82,19 @@ export class LinkWatch {
   get links(): PeerLinks[] {
     const nowMs = this.#deps.runtime.clock.nowMs();
     if (nowMs < this.#settledAtMs && !this.isCutOff) return [];
-    return [...this.#peers.values()].map((peer) => {
+    const peers = [...this.#peers.values()];
+    const views = peers.flatMap((peer) => viewOf(peer, nowMs) ?? []);
+    return peers.map((peer) => {
       const view = viewOf(peer, nowMs);
+      const shortId = shortIdOf(peer.node.id);
       return {
         peer: peer.node,
         outgoing: peer.record.linkAt(nowMs),
         incoming: view?.links.get(shortIdOf(this.#deps.node.id)),
         heardForMs: view === undefined ? 0 : view.atMs - peer.viewsSinceMs,
+        isReachedByOthers: views.some(
+          ({ links }) => (links.get(shortId)?.silentMs.control ?? BROKEN_MS) < BROKEN_MS,
+        ),
       };
     });
   }

@@ -8,6 +8,7 @@ import type { StoreRuntime } from '../../rpc/transport.js';
 import type { NodeOptions } from '../config/options.js';
 import type { Platform } from '../platform.js';
 import type { NodeRecord } from '../startup/node-record.js';
+import { watchClosedPorts } from './closed-ports.js';
 import { groupsOf, type RaftRoles } from './groups.js';
 import { LeaderSteward } from './leader-steward.js';
 import { cutOffReasonOf, linkFindings, observeLinks } from './link-findings.js';
@@ -62,8 +63,11 @@ export class NodeLinks {
       throw new StoreError('Unavailable', `this node is cut off: ${reason}`);
   }
 
-  observe(metrics: MetricRegistries): void {
-    observeLinks(metrics, this.#deps.record().id, this.watch);
+  /** `checkPorts` resolves to this node's findings `PortsUnreachable`. */
+  observe(metrics: MetricRegistries, checkPorts: () => Promise<readonly Finding[]>): void {
+    const { runtime, logger, record } = this.#deps;
+    const closedPeers = watchClosedPorts(checkPorts, runtime.clock, logger);
+    observeLinks(metrics, record().id, this.watch, closedPeers);
   }
 
   /** See `ControlServerOptions`. */
