@@ -139,8 +139,11 @@ const OTHERS = [
   'model: step of a restore',
 ];
 
+/** No seed draws a fault of weight 0. Each has a test with a fixed scenario instead. */
+const DRAWN_PART_FAULTS = PART_FAULTS.filter(({ weight }) => weight > 0);
+
 export const REACHABLE: readonly string[] = [
-  ...[...FAULTS, ...START_FAULTS, ...PART_FAULTS].map(({ name }) => `fault: ${name}`),
+  ...[...FAULTS, ...START_FAULTS, ...DRAWN_PART_FAULTS].map(({ name }) => `fault: ${name}`),
   ...OPERATIONS.map(({ name }) => `operation: ${name}`),
   ...S3_OPERATIONS.map((name) => `S3: ${name}`),
   ...COMMANDS.map((kind) => `command: ${kind}`),

@@ -19,6 +19,11 @@ const MTU_BYTES = 1400;
 /** A full block then takes longer than a request may. */
 const SLOW_BYTES_PER_SECOND = 20_000;
 
+/** The longest round trip that the manual supports. */
+const MAX_ROUND_TRIP_MS = 200;
+const LOSS_PERCENT = 5;
+const RETRANSMISSION_MS = 400;
+
 const othersOf = ({ run, machine }: FaultContext): Machine[] =>
   run.nodes.filter((one) => one !== machine);
 
@@ -101,7 +106,48 @@ function exchangedNames({ run, tell }: FaultContext): Harm {
   return { sound: run.nodes, end };
 }
 
-const HARMS: Readonly<Record<string, (context: FaultContext) => Harm>> = {
+function farNode(context: FaultContext): Harm {
+  const { run, random, machine, tell } = context;
+  const roundTripMs = random.chance(50) ? MAX_ROUND_TRIP_MS : MAX_ROUND_TRIP_MS / 2;
+  tell(`a round trip to ${machine.host} takes ${roundTripMs} ms`);
+  const links = Object.values(linksOf(context)).flat();
+  const delay = { us: (1000 * roundTripMs) / 2 };
+  for (const link of links) link.slowUs.add(delay);
+  const end = (): void => {
+    for (const link of links) link.slowUs.delete(delay);
+  };
+  return { sound: run.nodes, end };
+}
+
+/**
+ * A lost message stalls its connection until the next retransmission, which may be lost too. Each
+ * retransmission replaces the filter, so a stall lasts 200 ms on average, as TCP's least timeout.
+ */
+function lossyLinks(context: FaultContext): Harm {
+  const { run, random, machine, tell } = context;
+  tell(`the links of ${machine.host} lose ${LOSS_PERCENT} % of their packets`);
+  const links = Object.values(linksOf(context)).flat();
+  const lose = () => filter(links, () => random.chance(LOSS_PERCENT));
+  let endFilter = lose();
+  let hasEnded = false;
+  const retransmit = async (): Promise<void> => {
+    for (await run.sleep(RETRANSMISSION_MS); !hasEnded; await run.sleep(RETRANSMISSION_MS)) {
+      const endPrevious = endFilter;
+      endFilter = lose();
+      endPrevious();
+    }
+  };
+  run.spawn(retransmit());
+  const end = (): void => {
+    hasEnded = true;
+    endFilter();
+  };
+  return { end };
+}
+
+type Begin = (context: FaultContext) => Harm;
+
+const HARMS: Readonly<Record<string, Begin>> = {
   firewall,
   'cut link': cutLink,
   'small MTU': smallMtu,
@@ -120,10 +166,9 @@ export const LINK_FAULTS: readonly Fault[] = Object.entries(HARMS).map(([name, b
   },
 }));
 
-/** These mostly hit the OM's leader, and the other nodes must serve. */
-export const CHECKED_LINK_FAULTS: readonly Fault[] = Object.entries(HARMS).map(([name, begin]) => ({
+const checked = (name: string, weight: number, begin: Begin): Fault => ({
   name: `${name} alone`,
-  weight: 1,
+  weight,
   async run(given) {
     const { run, random } = given;
     if (run.scenario.founders < 3 || !(await given.alone())) return;
@@ -134,4 +179,14 @@ export const CHECKED_LINK_FAULTS: readonly Fault[] = Object.entries(HARMS).map((
     await checkService(run, sound);
     end();
   },
-}));
+});
+
+/**
+ * These mostly hit the OM's leader, and the other nodes must serve. No seed draws a fault of
+ * weight 0, so `link-faults.slow.test.ts` runs those.
+ */
+export const CHECKED_LINK_FAULTS: readonly Fault[] = [
+  ...Object.entries(HARMS).map(([name, begin]) => checked(name, 1, begin)),
+  checked('far node', 0, farNode),
+  checked('lossy links', 0, lossyLinks),
+];
