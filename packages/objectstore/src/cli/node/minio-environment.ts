@@ -98,7 +98,7 @@ export function switchWarnings(): string[] {
     if (!LENIENT_SWITCH.test(name) || value === '' || ON.test(value) || OFF.test(value)) return [];
     const effect = name === 'MINIO_BROWSER' ? 'on' : 'off';
     const shown = JSON.stringify(value.slice(0, 60));
-    return `${name} must be on or off, and not ${shown}. It counts as ${effect} until you correct it`;
+    return `${name} must be on or off, and not ${shown}. For now it counts as ${effect}`;
   });
 }
 

@@ -332,7 +332,7 @@ test("MinIO's switch ends sessions and sign-ins, and keeps the keys", async (t) 
   }
 });
 
-test('at the limit of users a new one is refused, a known one is not, and status says so', async (t) => {
+test('at the limit of users only a new one is refused, and status says so', async (t) => {
   await assume({ sub: 'early', groups: 'readwrite' });
   const limit = MAX_NAMED['signed-in users'];
   t.after(() => Object.assign(MAX_NAMED, { 'signed-in users': limit }));
