@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isBrowserOff, minioDeclarations, minioSettings } from './minio-environment.js';
+import {
+  isBrowserOff,
+  minioDeclarations,
+  minioSettings,
+  switchWarnings,
+} from './minio-environment.js';
 import { declarationsOf } from './start-options.js';
 
 function setVariables(t, variables) {
@@ -30,13 +35,14 @@ test('a start names each switch that is neither on nor off', async (t) => {
   ]);
 });
 
-test('a switch may keep the quotes of a Compose file', (t) => {
+test('a webhook in the quotes of a Compose file is named, and does not stop the start', (t) => {
   setVariables(t, {
     MINIO_NOTIFY_WEBHOOK_ENABLE_A: '"on"',
-    MINIO_NOTIFY_WEBHOOK_ENDPOINT_A: 'http://127.0.0.1:1/',
+    MINIO_NOTIFY_WEBHOOK_ENDPOINT_A: '"http://127.0.0.1:1/"',
     MINIO_BROWSER: "'off'",
   });
-  assert.deepEqual([minioDeclarations().webhooks.length, isBrowserOff()], [1, true]);
+  assert.deepEqual([minioDeclarations().webhooks.length, isBrowserOff()], [0, true]);
+  assert.match(switchWarnings().join(), /^MINIO_NOTIFY_WEBHOOK_ENABLE_A must be on or off/);
 });
 
 test("MinIO's expiry of uploads is read or refused, and never made shorter", (t) => {

@@ -4,7 +4,7 @@ import { badArgument } from 'kontiki/cli';
 import { resolve } from 'kontiki/internal';
 import type { Credentials } from '../../client/access/access-keys.js';
 import type { Declarations } from '../../client/access/declarations.js';
-import { OFF, ON, switchOf } from '../../client/access/declared-providers.js';
+import { OFF, ON } from '../../client/access/declared-providers.js';
 import { parseDuration } from '../arguments.js';
 import { readTextFile } from '../text-files.js';
 
@@ -94,7 +94,8 @@ export const isBrowserOff = (): boolean =>
  */
 export function switchWarnings(): string[] {
   return Object.entries(process.env).flatMap(([name, given = '']) => {
-    const value = unquoted(given.trim());
+    // The variables of a webhook are read as they are, with any quotes.
+    const value = WEBHOOK.test(name) ? given : unquoted(given.trim());
     if (!LENIENT_SWITCH.test(name) || value === '' || ON.test(value) || OFF.test(value)) return [];
     const effect = name === 'MINIO_BROWSER' ? 'on' : 'off';
     const shown = JSON.stringify(value.slice(0, 60));
@@ -174,7 +175,7 @@ function anonymousPolicy(bucket: string, name: string): string | object {
 export function minioDeclarations(): Declarations {
   const webhooks = Object.entries(process.env).flatMap(([key, value = '']) => {
     const [, field, name] = WEBHOOK.exec(key) ?? [];
-    if (field !== 'ENABLE' || switchOf(value) !== true) return [];
+    if (field !== 'ENABLE' || !ON.test(value)) return [];
     const named = (part: string): string => `MINIO_NOTIFY_WEBHOOK_${part}${name ? `_${name}` : ''}`;
     const url = variable(named('ENDPOINT'));
     const token = variable(named('AUTH_TOKEN'));
