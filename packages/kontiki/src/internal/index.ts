@@ -6,7 +6,7 @@
  */
 export { UNEVEN } from '../common/balance.js';
 export { Demand, type Load, SATURATED, threadsFor } from '../common/demand.js';
-export { type Loan, loanOf } from '../common/loans.js';
+export { Loan, loanOf } from '../common/loans.js';
 export { eventOf, type RaftLogEvent, withEvent } from '../common/log-events.js';
 export { printable } from '../common/printable.js';
 export type { LeaderAdvice } from '../core/leader-advice.js';
@@ -39,6 +39,7 @@ export {
   type TransportLimits,
 } from '../rpc/transport.js';
 export { unlessAborted } from '../runtime/abort.js';
+export { copyInto } from '../runtime/copy-into.js';
 export { busyMeter, type Means, machineMeans, spareCoresMeter } from '../runtime/machine.js';
 export { openFilesMax } from '../runtime/open-files.js';
 export { ALIGNMENT_BYTES, isPageAligned } from '../runtime/page-aligned.js';

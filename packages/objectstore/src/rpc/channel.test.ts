@@ -54,6 +54,20 @@ describe('the channel between two threads', () => {
     assert.deepEqual(new Uint8Array((await reply).attached!.buffer), Uint8Array.of(2, 3));
   });
 
+  it('joins small attachments in one buffer, and gives each call its own bytes', async () => {
+    const { client, sent } = connect();
+    const sizes = [3, 0, 40_000, ...Array.from({ length: 9 }, () => 32_768), 5];
+    const all = sizes.map((size, n) => new Uint8Array(size).fill(n + 1));
+    const echo = () => Promise.all(all.map((attached, n) => client.call('echo', { n, attached })));
+    const first = await echo();
+    const expected = all.map((attached, n) => ({ n, attached: attached.slice() }));
+    for (const bytes of all) bytes.fill(0);
+    await echo();
+    assert.deepEqual(first, expected);
+    // The empty one, the large one, and the two that found the joined buffer full.
+    assert.equal(sent[0]!.attachments.length, 5);
+  });
+
   it('keeps the reason and the details of a failure', async () => {
     const failure = { reason: 'NoSuchKey', message: 'gone', details: { key: 'k' } };
     await assert.rejects(connect().client.call('refuse', {}), failure);

@@ -31,9 +31,14 @@ const NOTICE = 0;
 const NO_ATTACHMENT = -1;
 /** How long a notice that is not urgent waits for a message to share. */
 const LINGER_MS = 20;
+/** Attached bytes up to this size share a buffer, which is the last attachment of their message. */
+export const JOINED_BYTES = 32 * 1024;
+const ALL_JOINED_BYTES = 256 * 1024;
 
 type Kind = string | typeof RESULT | typeof FAILURE;
-type Item = readonly [id: number, kind: Kind, attachment: number, value: object | null];
+/** The index of an attachment, or the range of the bytes among the joined ones. */
+type Place = number | readonly [start: number, end: number];
+type Item = readonly [id: number, kind: Kind, attachment: Place, value: object | null];
 
 interface Pending {
   resolve(result: unknown): void;
@@ -50,12 +55,19 @@ export interface ChannelOptions<Own> {
   onFailure(error: unknown): void;
 }
 
+function attachedAt(at: Place, attachments: readonly unknown[]): unknown {
+  if (typeof at === 'number') return attachments[at];
+  return (attachments.at(-1) as Uint8Array).subarray(at[0], at[1]);
+}
+
 export class Channel<Own, Other> {
   readonly #options: ChannelOptions<Own>;
   readonly #pending = new Map<number, Pending>();
   #items: string[] = [];
   #attachments: unknown[] = [];
   #moved: object[] = [];
+  #joined = new Uint8Array(0);
+  #joinedBytes = 0;
   #isDue = false;
   #linger: Timer | undefined;
   #lastId = 0;
@@ -97,6 +109,8 @@ export class Channel<Own, Other> {
 
   flush(): void {
     if (this.#items.length === 0 || this.#failure !== undefined) return;
+    if (this.#joinedBytes > 0) this.#attachCopy(this.#joined.subarray(0, this.#joinedBytes));
+    this.#joinedBytes = 0;
     const batch = { text: `[${this.#items.join(',')}]`, attachments: this.#attachments };
     const moved = this.#moved;
     this.#items = [];
@@ -112,7 +126,8 @@ export class Channel<Own, Other> {
   receive({ text, attachments }: Batch): void {
     for (const [id, kind, at, json] of JSON.parse(text) as Item[]) {
       if (this.#failure !== undefined) return;
-      const value = at === NO_ATTACHMENT ? json : { ...json, attached: attachments[at] };
+      const value =
+        at === NO_ATTACHMENT ? json : { ...json, attached: attachedAt(at, attachments) };
       if (typeof kind === 'string') {
         void this.#serve(id, kind, value);
         continue;
@@ -147,20 +162,33 @@ export class Channel<Own, Other> {
 
   #add(id: number, kind: Kind, value: Value): void {
     if (this.#failure !== undefined) return;
-    let attached = value?.attached;
+    const attached = value?.attached;
     if (attached === undefined) {
       this.#items.push(JSON.stringify([id, kind, NO_ATTACHMENT, value]));
       return;
     }
-    const at = this.#attachments.length;
+    const at = this.#attach(attached);
     this.#items.push(JSON.stringify([id, kind, at, { ...value, attached: undefined }]));
-    if (attached instanceof Uint8Array && !(attached.buffer instanceof SharedArrayBuffer)) {
-      // A clone would take all of the buffer that the bytes are a view of.
-      const copy = new Uint8Array(attached);
-      this.#moved.push(copy.buffer);
-      attached = copy;
+  }
+
+  #attach(attached: unknown): Place {
+    if (!(attached instanceof Uint8Array) || attached.buffer instanceof SharedArrayBuffer) {
+      return this.#attachments.push(attached) - 1;
     }
-    this.#attachments.push(attached);
+    const [start, end] = [this.#joinedBytes, this.#joinedBytes + attached.length];
+    const isJoined = end > start && end - start <= JOINED_BYTES && end <= ALL_JOINED_BYTES;
+    if (!isJoined) return this.#attachCopy(attached);
+    if (this.#joined.length === 0) this.#joined = new Uint8Array(ALL_JOINED_BYTES);
+    this.#joined.set(attached, start);
+    this.#joinedBytes = end;
+    return [start, end];
+  }
+
+  /** A clone would take all of the buffer that the bytes are a view of. */
+  #attachCopy(bytes: Uint8Array): number {
+    const copy = new Uint8Array(bytes);
+    this.#moved.push(copy.buffer);
+    return this.#attachments.push(copy) - 1;
   }
 
   #flushSoon(): void {

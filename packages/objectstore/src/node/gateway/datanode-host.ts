@@ -6,20 +6,26 @@ import { decodeRequest } from '../../proto/datanode-request.js';
 import type { Handlers } from '../../rpc/channel.js';
 import type { Draft } from '../../rpc/datanode/drafts.js';
 import type { DatanodeRole } from '../../rpc/role.js';
+import { borrow } from './lent-frames.js';
 import type { DatanodeApi, OpenDraft } from './protocol.js';
 
 export type LocalDatanode = Pick<DatanodeRole, 'reads' | 'writes' | 'drafts'>;
+
+const MAX_KNOWN_GROUPS = 256;
 
 const unavailable = (why: string): StoreError => new StoreError('Unavailable', why);
 
 export class DatanodeHost {
   readonly #current: () => LocalDatanode | undefined;
+  readonly #giveBack: (loanId: number) => void;
+  readonly #groupIds = new Map<string, RaftGroupId>();
   readonly #drafts = new Map<number, Draft>();
   #lastId = 0;
   #isClosed = false;
 
-  constructor(current: () => LocalDatanode | undefined) {
+  constructor(current: () => LocalDatanode | undefined, giveBack: (loanId: number) => void) {
     this.#current = current;
+    this.#giveBack = giveBack;
   }
 
   readonly handlers: Handlers<DatanodeApi> = {
@@ -39,8 +45,10 @@ export class DatanodeHost {
     leaderOf: async ({ group }) => ({
       id: await this.#datanode().writes.leaderOf(RaftGroupId.parse(group)),
     }),
-    submit: async ({ group, attached }) => {
-      const reply = await this.#datanode().writes.submit(RaftGroupId.parse(group), attached);
+    submit: async (frame) => {
+      const loan = borrow(frame, this.#giveBack);
+      const reply = await this.#datanode().writes.submit(this.#idOf(frame.group), frame.attached);
+      loan?.release();
       if (reply === undefined) return undefined;
       // The writer repeats the request through its Raft client, which gets the exception itself.
       if (reply.exception) throw unavailable(reply.exception.message);
@@ -79,6 +87,15 @@ export class DatanodeHost {
     const datanode = this.#current();
     if (datanode === undefined) throw unavailable("this node's datanode does not run");
     return datanode;
+  }
+
+  #idOf(group: string): RaftGroupId {
+    const known = this.#groupIds.get(group);
+    if (known !== undefined) return known;
+    if (this.#groupIds.size === MAX_KNOWN_GROUPS) this.#groupIds.clear();
+    const id = RaftGroupId.parse(group);
+    this.#groupIds.set(group, id);
+    return id;
   }
 
   #keep(draft: Draft): OpenDraft {

@@ -16,6 +16,7 @@ import { Tally } from '../../s3/tally.js';
 import { raftPropertiesFor } from '../config/raft-properties.js';
 import { followingMoves } from '../recovery/moves.js';
 import { KeptLookups, type KeptLookupsOptions } from './kept-lookups.js';
+import { LentFrames } from './lent-frames.js';
 import type { InnerPlatform } from './platform.js';
 import {
   type Certificates,
@@ -51,6 +52,7 @@ function withBuffers<Value>(value: Value): Value {
 export class GatewayThread {
   readonly #platform: InnerPlatform;
   readonly #channel: Channel<ThreadApi, MainApi>;
+  readonly #frames: LentFrames;
   #conditions: Conditions = { threads: 1, spoolDirectory: '', moves: undefined, promptDisks: [] };
   readonly #served: RequestRecord[] = [];
   #parts: Parts | undefined;
@@ -59,6 +61,7 @@ export class GatewayThread {
   constructor(platform: InnerPlatform) {
     const { post, runtime } = platform;
     this.#platform = platform;
+    this.#frames = new LentFrames(runtime.timers);
     this.#channel = new Channel({
       post,
       timers: runtime.timers,
@@ -97,6 +100,7 @@ export class GatewayThread {
       },
       adopt: ({ attached }) => this.#started().gateway.member.adopt(attached),
       updateTls: ({ attached }) => this.#updateTls(withBuffers(attached)),
+      takeBack: ({ loanId }) => this.#frames.takeBack(loanId),
       retire: () => {
         this.#isRetiring = true;
         this.#started().gateway.member.stopListening();
@@ -179,7 +183,11 @@ export class GatewayThread {
     const reads = hasDatanode ? new ThreadReads({ channel, runtime, promptDisks }) : undefined;
     const local = { address: node.address, dispatch: this.#dispatcher(setup, reads) };
     const connections = new Connections({ tls, runtime, local });
-    const writes = new ThreadWrites({ nodeId: node.id, channel, drives, runtime, packBytes });
+    const writes = new ThreadWrites({
+      ...{ channel, drives, runtime, packBytes },
+      nodeId: node.id,
+      frames: this.#frames,
+    });
     const client = new ClusterClient({
       cluster,
       connections,

@@ -18,7 +18,10 @@ function setUp() {
   const calls: { pieces: DatanodeRequest[]; finish(failures: unknown[]): void }[] = [];
   const writePieces = (pieces: DatanodeRequest[]) =>
     new Promise((finish) => calls.push({ pieces, finish }));
-  const { handlers } = new DatanodeHost(() => ({ reads: { writePieces } }) as LocalDatanode);
+  const { handlers } = new DatanodeHost(
+    () => ({ reads: { writePieces } }) as LocalDatanode,
+    assert.fail,
+  );
   const common = { timers: runtime.timers, onFailure: assert.ifError };
   const main = new Channel({ ...common, handlers, post: (batch) => channel.receive(batch) });
   const post = main.receive.bind(main);

@@ -15,6 +15,7 @@ import type { BlockPlace, BlockRange, PlacedBlock } from '../../rpc/datanode/loc
 import type { ConnectionSource, RequestRecord, S3Tls } from '../../s3/index.js';
 import type { NodeOptions, S3Options } from '../config/options.js';
 import type { Moves } from '../recovery/moves.js';
+import type { Frame } from './lent-frames.js';
 
 export interface Certificates {
   readonly cluster?: TlsOptions | undefined;
@@ -64,6 +65,8 @@ export interface ThreadApi {
   check(args: Conditions & { readonly shed: number }): Load;
   adopt(args: { readonly attached: Socket }): void;
   updateTls(args: { readonly attached: Certificates }): void;
+  /** The main thread no longer uses this frame. */
+  takeBack(args: { readonly loanId: number }): void;
   /** It takes no more connections, and closes each of its own after the next response. */
   retire(args: Empty): void;
   close(args: Empty): void;
@@ -94,7 +97,7 @@ export interface DatanodeApi {
   };
   /** The reply of the pipeline's leader. Undefined unless this node leads it. */
   submit(
-    args: Bytes & { readonly group: string },
+    args: Frame & { readonly group: string },
   ): (Bytes & { readonly logIndex: number; readonly commitIndexes: readonly number[] }) | undefined;
   leaderOf(args: { readonly group: string }): { readonly id: string | undefined };
   openStream(args: Bytes & { readonly group: string }): OpenDraft;

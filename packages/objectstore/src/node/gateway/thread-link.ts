@@ -53,7 +53,9 @@ export class ThreadLink {
     const { platform, runtime, setup, handlers } = options;
     this.#options = options;
     this.row = setup.row;
-    this.#datanode = new DatanodeHost(options.datanode);
+    this.#datanode = new DatanodeHost(options.datanode, (loanId) =>
+      this.#channel.notify('takeBack', { loanId }),
+    );
     let onExit = (): void => undefined;
     this.exited = new Promise((resolve) => {
       onExit = resolve;

@@ -7,6 +7,7 @@ import { type DatanodeRequest, type DatanodeResponse, Result } from '../../proto
 import { isPackedPiece } from '../../rpc/datanode/packed-pieces.js';
 import type { LocalReply, LocalStream, WriteTarget } from '../../rpc/datanode/write-target.js';
 import { type DatanodeChannel, DraftWriter } from './draft-writer.js';
+import type { LentFrames } from './lent-frames.js';
 import { notStoredInTime, PieceBatches, type PieceBatchesOptions } from './piece-batches.js';
 import type { OpenDraft } from './protocol.js';
 import type { ThreadDrives } from './thread-drives.js';
@@ -22,6 +23,7 @@ export interface ThreadWritesOptions {
   readonly nodeId: string;
   readonly channel: DatanodeChannel & PieceBatchesOptions['channel'];
   readonly drives: Pick<ThreadDrives, 'at'>;
+  readonly frames: Pick<LentFrames, 'frameOf'>;
   readonly runtime: Pick<Runtime, 'timers'>;
   /** The datanode's setting. */
   readonly packBytes: number;
@@ -45,8 +47,8 @@ export class ThreadWrites implements WriteTarget {
 
   submit({ uuid: group }: RaftGroupId, message: Uint8Array): Promise<LocalReply> | undefined {
     if (this.#followed.has(group)) return undefined;
-    const { channel, runtime } = this.#options;
-    return channel.call('submit', { group, attached: message }).then((reply) => {
+    const { channel, runtime, frames } = this.#options;
+    return channel.call('submit', { group, ...frames.frameOf(message) }).then((reply) => {
       if (reply === undefined) {
         this.#followed.add(group);
         runtime.timers.schedule(FOLLOWER_MS, () => this.#followed.delete(group), true);

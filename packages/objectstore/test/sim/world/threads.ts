@@ -59,6 +59,14 @@ function threadFileSystem(run: Run, machine: Machine, process: SimProcess): Stor
   return { ...fs, open };
 }
 
+/** Each thread has its own object for shared memory, and so its own loan of it. */
+function received({ text, attachments }: Batch): Batch {
+  const isShared = (one: unknown): boolean =>
+    one instanceof Uint8Array && one.buffer instanceof SharedArrayBuffer;
+  const own = attachments.map((one) => (isShared(one) ? structuredClone(one) : one));
+  return { text, attachments: own };
+}
+
 export function threadPlatformOf(
   run: Run,
   machine: Machine,
@@ -73,7 +81,7 @@ export function threadPlatformOf(
       runtime: runtimeOf(process),
       fileSystem: threadFileSystem(run, machine, process),
       s3: s3PlatformOf(run, machine, thread),
-      post: (batch: Batch) => main.timers.defer(() => onMessage(batch)),
+      post: (batch: Batch) => main.timers.defer(() => onMessage(received(batch))),
       busy: () => 0,
     });
     return {
