@@ -85,15 +85,25 @@ export async function loadOn(
   return { ...figures, ...(usage ?? finish()) };
 }
 
-/** Warms the servers up at full speed, and then measures them on the model. */
+/**
+ * Warms the servers up at full speed, and then measures them on the model. Some threads and
+ * connections begin only once the servers are slow, so the warm-up has a slow part. Otherwise V8
+ * would compile their code during the measurement, at a twelfth of its speed.
+ */
 export function measureVariant(variant: Variant, options: SettingsOptions): Promise<ModelFigures> {
   const { scale } = options;
   // As in `compare`: long enough for the compilers, and to allocate the pages of all files.
   const warmSeconds = scale * (variant.system === 'ratis' ? 80 : 40);
   return withVariant(variant, options, async (cluster, client) => {
-    await client.load({ ...WRITES, warmupSeconds: warmSeconds, seconds: 1 });
+    const warm = (warmupSeconds: number) => client.load({ ...WRITES, warmupSeconds, seconds: 1 });
+    await warm(warmSeconds / 4);
+    {
+      using _slow = slowDown(cluster);
+      await warm(10 * scale);
+    }
+    await warm((3 * warmSeconds) / 4);
     using model = slowDown(cluster);
-    const phase = { ...WRITES, warmupSeconds: 15 * scale, seconds: Math.max(1, 20 * scale) };
+    const phase = { ...WRITES, warmupSeconds: 5 * scale, seconds: Math.max(1, 20 * scale) };
     return await loadOn(model, client, phase);
   });
 }

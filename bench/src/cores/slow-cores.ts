@@ -14,6 +14,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { cpuSecondsIn } from '../compare/server-usage.js';
 
 const CONTROLLER = '/sys/fs/cgroup/cpu';
@@ -112,6 +113,28 @@ function ownGroup(): string {
 function idleAndTotalTicks(): [idle: number, total: number] {
   const ticks = (textOf('/proc/stat').split('\n')[0] ?? '').split(/ +/).slice(1, 9).map(Number);
   return [(ticks[3] ?? 0) + (ticks[4] ?? 0), ticks.reduce((sum, one) => sum + one, 0)];
+}
+
+/**
+ * The machines of these idle processes. The idle share is that of the quietest of four seconds, so
+ * that it leaves out work which an earlier load has deferred.
+ */
+export async function idleMachines(
+  processes: readonly { readonly pid: number }[],
+  cores: number,
+): Promise<Machine[]> {
+  const secondsOf = (pid: number): number =>
+    Number(wordsOf(`/proc/${pid}/task/${pid}/schedstat`)[0] ?? 0) / 1e9;
+  const machineOf = async ({ pid }: { readonly pid: number }): Promise<Machine> => {
+    const shares: number[] = [];
+    while (shares.length < 4) {
+      const before = secondsOf(pid);
+      await sleep(1_000);
+      shares.push(secondsOf(pid) - before);
+    }
+    return { pid, cores, idleShare: Math.min(...shares) };
+  };
+  return await Promise.all(processes.map(machineOf));
 }
 
 /** Slows the machines until it is disposed, or until this process exits. */

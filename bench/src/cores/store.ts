@@ -16,21 +16,22 @@ import {
 import { flushPageCache, requireFreeSpace, retry } from '../store/workspace.js';
 import { BIG_MACHINE } from './library-model.js';
 import { busiestText, percent } from './report.js';
-import { type ModelUsage, SlowCores } from './slow-cores.js';
+import { idleMachines, type ModelUsage, SlowCores } from './slow-cores.js';
 
 const CORES = 8;
 const SHARE = 0.1;
-/** What an idle node uses for its timers, which the model does not slow. */
-const IDLE_SHARE = 0.027;
-/** Long enough for the gateway threads to start by themselves, and for V8 to compile in each. */
-const WARM_SECONDS = { Kontiki: 30, MinIO: 5 } as const;
+/** MinIO has nothing to compile. */
+const MINIO_WARM_SECONDS = 5;
+/** Long enough for the gateway threads to start by themselves. */
+const STARTING_SECONDS = 5;
 const SECONDS = 10;
-const SPACE_BYTES = 12e9;
+const SPACE_BYTES = 25e9;
 
+/** V8 compiles in each gateway thread, which takes `warmSeconds` of the two real cores. */
 const SIZES = [
-  { title: '4 KiB', bytes: 4 << 10, inFlight: 128 },
-  { title: '256 KiB', bytes: 256 << 10, inFlight: 64 },
-  { title: '8 MiB', bytes: 8 << 20, inFlight: 16 },
+  { title: '4 KiB', bytes: 4 << 10, inFlight: 128, warmSeconds: 60 },
+  { title: '256 KiB', bytes: 256 << 10, inFlight: 64, warmSeconds: 40 },
+  { title: '8 MiB', bytes: 8 << 20, inFlight: 16, warmSeconds: 25 },
 ] as const;
 
 type Figures = Map<string, ModelUsage & { readonly rate: number }>;
@@ -40,19 +41,27 @@ const storeOptions = ({ disk }: SettingsOptions) =>
 
 /** Adds the rows of one system to `figures`. GETs go round all keys of the PUTs' warm-up. */
 async function measure(
-  name: keyof typeof WARM_SECONDS,
+  name: 'Kontiki' | 'MinIO',
   { s3, processes, directory }: S3Service,
   scale: number,
   figures: Figures,
 ): Promise<void> {
   const load = new S3Load(s3);
   await retry(START_TIMEOUT_MS, () => load.createBucket());
-  const idleShare = name === 'Kontiki' ? IDLE_SHARE : 0;
-  const machines = processes.map(({ pid }) => ({ pid, cores: CORES, idleShare }));
+  const machines = await idleMachines(processes, CORES);
   /** Returns the number of requests in the warm-up. */
-  const row = async (title: string, run: (phase: string, seconds: number) => Promise<Timing>) => {
+  const row = async (
+    title: string,
+    warmSeconds: number,
+    run: (phase: string, seconds: number) => Promise<Timing>,
+  ) => {
     step(`${name}: ${title}`);
-    const warm = await run('warm', WARM_SECONDS[name] * scale);
+    if (name === 'Kontiki') {
+      // A thread that starts only when the node is slow must take part in the warm-up.
+      using _slow = new SlowCores(SHARE, machines);
+      await run('start', STARTING_SECONDS * scale);
+    }
+    const warm = await run('warm', (name === 'Kontiki' ? warmSeconds : MINIO_WARM_SECONDS) * scale);
     flushPageCache(directory);
     using model = new SlowCores(SHARE, machines);
     const finish = model.measure();
@@ -60,11 +69,13 @@ async function measure(
     figures.set(title, { ...finish(), rate });
     return warm.taskSeconds.length;
   };
-  for (const { title, bytes, inFlight } of SIZES) {
-    const keys = await row(`PUT of ${title}, ${inFlight} in flight`, (phase, seconds) =>
-      load.put(`${phase}-${bytes}`, { inFlight, seconds }, bytes),
+  for (const { title, bytes, inFlight, warmSeconds } of SIZES) {
+    const keys = await row(
+      `PUT of ${title}, ${inFlight} in flight`,
+      warmSeconds,
+      (phase, seconds) => load.put(`${phase}-${bytes}`, { inFlight, seconds }, bytes),
     );
-    await row(`GET of ${title}`, (_phase, seconds) =>
+    await row(`GET of ${title}`, warmSeconds, (_phase, seconds) =>
       load.get(`warm-${bytes}`, keys, { inFlight, seconds }, undefined, bytes),
     );
   }

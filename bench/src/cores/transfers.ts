@@ -17,12 +17,10 @@ import { DATANODE_COMPOSE, withOzone } from '../store/ozone-cluster.js';
 import { flushPageCache, inDirectory, requireFreeSpace } from '../store/workspace.js';
 import { BIG_MACHINE } from './library-model.js';
 import { busiestText, percent } from './report.js';
-import { SlowCores } from './slow-cores.js';
+import { idleMachines, SlowCores } from './slow-cores.js';
 
 const CORES = 6;
 const SHARE = 0.08;
-/** What an idle node of Kontiki uses for its timers, which the model does not slow. */
-const IDLE_SHARE = 0.027;
 const FSYNC_MS = 8;
 const SPACE_BYTES = 12e9;
 
@@ -58,11 +56,8 @@ async function measure(
   flushPageCache(directory);
   // Ozone's OM and SCM carry no bytes, and keep their full speed.
   const datanodes = processes.filter(({ role }) => isOwn || /datanode/i.test(role));
-  const machines = datanodes.map(({ pid }) => ({
-    pid,
-    cores: CORES,
-    idleShare: isOwn ? IDLE_SHARE : 0,
-  }));
+  const machines = await idleMachines(datanodes, CORES);
+  step(`idle main threads: ${machines.map(({ idleShare = 0 }) => percent(idleShare)).join(', ')}`);
   using model = new SlowCores(SHARE, machines);
   const finish = model.measure();
   const rate = (perSecond(await write('slow')) * fileBytes) / 1e6;
@@ -165,7 +160,7 @@ export const dfsio = partOf(
     ],
   ],
   ({ scale }, use) =>
-    use({ files: 8, fileBytes: Math.ceil(scale * 2 ** 26), warmRounds: 2, hasTls: true, env: {} }),
+    use({ files: 8, fileBytes: Math.ceil(scale * 2 ** 26), warmRounds: 4, hasTls: true, env: {} }),
 );
 
 export const compose = partOf(
