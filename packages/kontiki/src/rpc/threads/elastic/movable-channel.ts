@@ -16,6 +16,12 @@ import { ThreadChannel } from '../channel.js';
 import type { ThreadLink } from '../thread-link.js';
 import type { Flow, MovableContext, PoolMember } from './pool-member.js';
 
+/**
+ * A sender cannot see the thread at the other end, which spends about half as much again on each
+ * byte, and so is saturated first.
+ */
+const SENDER_SATURATED = SATURATED / 2;
+
 /** The longest timer of Node: a channel that was given up lets its streams finish. */
 const NO_LIMIT_MS = 2 ** 31 - 1;
 
@@ -71,7 +77,7 @@ export class MovableChannel implements RpcChannel, PoolMember {
   get load(): ChannelLoad | undefined {
     const busy = this.#current.thread?.busy;
     if (busy === undefined) return undefined;
-    return { isSaturated: busy >= SATURATED, threads: this.#context.pool.serving.length };
+    return { isSaturated: busy >= SENDER_SATURATED, threads: this.#context.pool.serving.length };
   }
 
   get threads(): ThreadLink[] {
