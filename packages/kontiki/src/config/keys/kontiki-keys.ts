@@ -61,8 +61,10 @@ export const KONTIKI_KEYS = defineKeys('kontiki', {
   ),
   'kontiki.grpc.server.inbound.byte-limit': size(
     '1GB',
-    'Memory for inbound messages that are incomplete or not yet processed, across all ' +
-      'connections; one connection may use half. Above the limit, senders wait or are ' +
+    'Memory for inbound messages that are incomplete or not yet processed, across the ' +
+      'connections of the main thread; one connection may use half. I/O threads that follow ' +
+      'the load share the same amount again, but each gets enough for four messages of the ' +
+      'maximum size. Above the limit, senders wait or are ' +
       'rejected. Capped at a quarter of the memory available to the process, but always enough ' +
       'for four messages of the maximum size. Replies that clients have not read may use twice ' +
       'as much.',
