@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { SeededRandom } from '#src/common/seeded-random.js';
+import type { RaftGroup } from '#src/protocol/group.js';
 import type { RaftPeerId } from '#src/protocol/ids.js';
 import { nodeRuntime } from '#src/runtime/index.js';
 import { eventually } from '#src/testing/eventually.js';
@@ -25,6 +26,7 @@ import { decodeReply, encodeJson, type ProcessState } from './key-value-machine.
 import { Nemesis } from './nemesis.js';
 import type { Profile } from './profiles.js';
 import { FaultyNetwork } from './proxy.js';
+import { addSideGroups, SideWriters } from './side-groups.js';
 
 export interface ChaosOptions {
   readonly profile: Profile;
@@ -61,6 +63,8 @@ export interface ChaosPart {
 const pathOf = (module: string): string => fileURLToPath(new URL(module, import.meta.url));
 /** Large enough to count as bulk traffic. */
 const PADDING_BYTES = 40_000;
+/** What a run whose threads move must see at least once. */
+const MOVE_EVENTS = ['I/O thread ended', 'connection added', 'connection removed'];
 const PART_MS = 60_000;
 /** How much longer the last part may take to reach `atLeast`. */
 const EXTRA_MS = 400_000;
@@ -95,6 +99,7 @@ class ChaosRun {
   readonly #disks: FaultyDisks | undefined;
   readonly #clients: ClientProcesses;
   #records = 0;
+  #sideGroups: readonly RaftGroup[] = [];
   #cluster: ProcessCluster | undefined;
 
   constructor(options: ChaosOptions) {
@@ -126,9 +131,11 @@ class ChaosRun {
       prepare: (id, folder) => ({
         ...this.#prepare(id, folder),
         KONTIKI_CHAOS_THREADS: this.#threadsLog,
+        KONTIKI_CHAOS_FOLLOWERS: `${members - 1}`,
       }),
     });
     this.#cluster = cluster;
+    if (profile.movesThreads) this.#sideGroups = await addSideGroups(cluster);
     const tools = {
       cluster,
       network: this.#network,
@@ -186,11 +193,13 @@ class ChaosRun {
     const paddingBytes = this.#options.profile.movesThreads ? PADDING_BYTES : 0;
     this.#clients.begin({ groupUuid, peers, tls, lanes: LANES, seed, keys, paddingBytes });
     const writers = new Writers(cluster, this.#options.profile.load, part);
+    const sideWriters = new SideWriters(cluster, this.#sideGroups, `${part}`, paddingBytes);
     const endMs = performance.now() + durationMs;
     const lacking = () => (isLast ? this.#lacking(nemesis, writers) : []);
     await nemesis.run(() => performance.now() >= endMs + (lacking().length > 0 ? EXTRA_MS : 0));
     const findings = [...nemesis.unexpected, ...lacking()];
     await cluster.waitForLeader(RECOVERY_MS);
+    findings.push(...(await sideWriters.stop()));
     const lastReads = await readAll(cluster, keys);
     const history = [...(await this.#clients.stop()), ...lastReads];
     findings.push(...(await writers.stop()), ...judge(history), ...(await writers.judge()));
@@ -221,10 +230,11 @@ class ChaosRun {
   /** The minimum counts that the run has not reached yet. */
   #lacking({ serverFaults }: Nemesis, { acknowledged }: Writers): string[] {
     const { atLeast, profile } = this.#options;
-    const lacksMoves = profile.movesThreads && !this.#threadEvents().has('I/O thread ended');
+    const seen = this.#threadEvents();
+    const unseen = profile.movesThreads ? MOVE_EVENTS.filter((event) => !seen.has(event)) : [];
     const writes = this.#records + acknowledged;
     return [
-      ...(lacksMoves ? ['no I/O thread has started and ended'] : []),
+      ...unseen.map((event) => `no server has reported "${event}"`),
       ...(serverFaults < atLeast.serverFaults ? [`only ${serverFaults} server faults`] : []),
       ...(writes < atLeast.writes ? [`only ${writes} records were acknowledged`] : []),
     ];

@@ -11,7 +11,10 @@ export interface Profile {
   /** The number of client processes that read and write keys for the linearizability check. */
   readonly clientProcesses: number;
   readonly load: WriteLoad;
-  /** Some writes are large, and the I/O threads of the servers start and end every few seconds. */
+  /**
+   * Some writes are large, and the I/O threads of the servers start and end every few seconds. Two
+   * further groups make their leader add and remove connections.
+   */
   readonly movesThreads?: boolean;
 }
 

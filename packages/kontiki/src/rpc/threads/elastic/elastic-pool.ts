@@ -100,6 +100,10 @@ export class ElasticPool implements MemberPool {
     return best;
   }
 
+  isSaturated({ busy }: ThreadLink): boolean | undefined {
+    return busy === undefined ? undefined : this.#machine.threadBusy(busy) >= SATURATED;
+  }
+
   join(member: PoolMember): void {
     this.#members.add(member);
     if (this.#timer === undefined) this.#scheduleCheck();

@@ -1,4 +1,3 @@
-import { SATURATED } from '../../../common/demand.js';
 import type { Logger } from '../../../common/logger.js';
 import type { GrpcChannel } from '../../grpc/channel.js';
 import { BULK_BYTES_PER_SECOND } from '../../grpc/server-connections.js';
@@ -69,9 +68,10 @@ export class MovableChannel implements RpcChannel, PoolMember {
   }
 
   get load(): ChannelLoad | undefined {
-    const busy = this.#current.thread?.busy;
-    if (busy === undefined) return undefined;
-    return { isSaturated: busy >= SATURATED, threads: this.#context.pool.serving.length };
+    const { pool } = this.#context;
+    const { thread } = this.#current;
+    const isSaturated = thread && pool.isSaturated(thread);
+    return isSaturated === undefined ? undefined : { isSaturated, threads: pool.serving.length };
   }
 
   get threads(): ThreadLink[] {

@@ -31,6 +31,8 @@ export interface MemberPool {
   readonly serving: readonly ThreadLink[];
   /** The serving thread for a connection whose traffic is not known yet. */
   leastBusy(): ThreadLink | undefined;
+  /** Undefined until the thread has reported its load. */
+  isSaturated(thread: ThreadLink): boolean | undefined;
 }
 
 /** What a transport gives its channels and servers. */
