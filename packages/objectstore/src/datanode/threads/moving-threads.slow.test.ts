@@ -42,15 +42,28 @@ test('without portThreads, the ports and the checksums follow the load', { skip 
   };
   const roundsUntil = (what: string, length: number, isTrue: () => boolean) =>
     eventually(what, () => round(length).then(isTrue), 180_000);
+  const gauges = (name: string): (number | undefined)[] =>
+    cluster.nodes.map(({ role }) => {
+      const sample = role?.raft.processMetrics.snapshot().find((one) => one.name === name);
+      return sample !== undefined && 'value' in sample ? sample.value : undefined;
+    });
+  /** Both nodes share the threads of this process, and the leader has one follower. */
+  const assertGauges = (threads: number): void => {
+    deepEqual(gauges('ioThreads'), [threads, threads]);
+    deepEqual(gauges('appendConnections').sort(), [0, 1]);
+  };
 
   await round(300 * KIB);
   deepEqual([pool.threadCount, checksumThreads], [0, 0]);
+  assertGauges(0);
   machine.isBusy = true;
   const isMoved = () => pool.flows().every(({ thread }) => thread !== undefined);
   await roundsUntil('all on threads', 300 * KIB, () => checksumThreads === 2 && isMoved());
+  assertGauges(2);
   machine.isBusy = false;
   await roundsUntil('no thread', 100, () => pool.threadCount === 0);
   await round(300 * KIB);
+  assertGauges(0);
   await cluster.assertStored(blocks);
   equal(checksumThreads, 2);
 });
