@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.js';
 
-/** Bugs in catching up, durable states, upgrades, digests and health. */
+/** Bugs in catching up, durable states, upgrades, digests, health and connections. */
 export const STORY_MUTANTS: readonly Mutant[] = [
   {
     title: 'purge what an installing member needs',
@@ -295,5 +295,29 @@ export const STORY_MUTANTS: readonly Mutant[] = [
     source: 'core/own-progress.ts',
     from: 'UNDELIVERED_TIMEOUTS = 1.5',
     to: 'UNDELIVERED_TIMEOUTS = 5',
+  },
+  {
+    title: 'change the connection of a group before its replies',
+    consequence: 'entries overtake earlier ones, and the follower rejects them',
+    story: 'movingGroups',
+    source: 'server/replication/appender.ts',
+    from: 'if (stream === this.#entriesStream) this.#isMoving = true;',
+    to: 'if (stream === this.#entriesStream) this.#leaveEntriesStream();',
+  },
+  {
+    title: 'assign a group to another connection without telling it',
+    consequence: 'a saturated connection keeps all its traffic',
+    story: 'movingGroups',
+    source: 'rpc/ratis/server/append-connections.ts',
+    from: 'group.listener.onMoveRequested?.();',
+    to: '',
+  },
+  {
+    title: 'keep the additional connections open',
+    consequence: 'sockets stay after a burst',
+    story: 'movingGroups',
+    source: 'rpc/ratis/server/append-connections.ts',
+    from: 'connection.disconnectIfUnused();',
+    to: 'void connection;',
   },
 ];

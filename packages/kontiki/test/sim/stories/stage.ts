@@ -115,14 +115,22 @@ export class Stage {
     return member;
   }
 
+  /** Creates another group on the same servers. */
+  async addGroup(name: string): Promise<RaftGroup> {
+    const group = createGroup(RaftGroupId.parse(name.padStart(16, '-')), this.#group.peers);
+    const added = this.members.map(({ server }) => server!.addGroup(group, true));
+    await this.settle(`the group ${name}`, Promise.all(added));
+    return group;
+  }
+
   async whenLed(): Promise<SimMember> {
     await this.until('progress', 'a leader', 60_000, () => this.leader !== undefined);
     return this.leader!;
   }
 
-  client(): RaftClient {
+  client(group: RaftGroup = this.#group): RaftClient {
     const transport = this.world.network.transport(this.user);
-    return RaftClient.create({ group: this.#group, transport, runtime: this.user });
+    return RaftClient.create({ group, transport, runtime: this.user });
   }
 
   /** Calls `write` again and again, until the result is called. */

@@ -8,6 +8,7 @@ import { REAL_WORLD } from '#src/testing/sim/real-world.js';
 import { boundedLog, catchUp, shortAbsence, slowNewcomer } from './catch-up.js';
 import { crashes, flippedBit, foreignDatabase } from './crashes.js';
 import { digests, outvotedLeader, storeDigests } from './digests.js';
+import { movingGroups } from './moving-groups.js';
 import { differingOutcomes, ignoredOutcomes, newerMajority } from './outcomes.js';
 import { slowCalls } from './slow-calls.js';
 import { Stage } from './stage.js';
@@ -34,6 +35,7 @@ const STORIES = {
   ignoredOutcomes,
   newerMajority,
   slowCalls,
+  movingGroups,
 };
 
 export type StoryName = keyof typeof STORIES;

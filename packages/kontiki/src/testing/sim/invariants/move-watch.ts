@@ -19,6 +19,12 @@ export class MoveWatch {
   /** By term, group and follower. */
   readonly #latest = new WeakMap<Departure['from'], Map<string, EntriesStream>>();
   readonly #byStream = new WeakMap<Departure['stream'], EntriesStream>();
+  readonly #isAwaited: (old: Departure['stream']) => boolean;
+
+  /** `isAwaited` selects the streams whose replies the leader must wait for. */
+  constructor(isAwaited = (old: Departure['stream']): boolean => old.isMoving) {
+    this.#isAwaited = isAwaited;
+  }
 
   check({ from, path, isRequest, bytes, stream }: Departure): InvariantViolation | undefined {
     if (!path.endsWith('/appendEntries')) return undefined;
@@ -41,7 +47,7 @@ export class MoveWatch {
     own.lastCallId = callId;
     // An appender that replaces another one numbers its requests anew.
     if (old === undefined || old === own || callId <= old.lastCallId) return undefined;
-    if (!old.stream.isMoving || old.unanswered.size === 0) return undefined;
+    if (!this.#isAwaited(old.stream) || old.unanswered.size === 0) return undefined;
     const text = `${from.host} sends entries to ${replyId} that may overtake earlier ones`;
     return new InvariantViolation('ordered moves', text);
   }

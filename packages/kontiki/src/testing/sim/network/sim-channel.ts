@@ -2,6 +2,7 @@ import { local } from '../../../rpc/memory/stream.js';
 import { StreamSet } from '../../../rpc/memory/stream-set.js';
 import {
   type CallOptions,
+  type ChannelLoad,
   type ChannelOptions,
   type ChannelState,
   type ClientStream,
@@ -44,6 +45,11 @@ export class SimChannel implements RpcChannel {
     if (this.#isClosed) return 'closed';
     const address = this.#network.resolve(this.#process.host, this.target);
     return this.#isUsed && this.#network.find(address) !== undefined ? 'ready' : 'idle';
+  }
+
+  /** @internal */
+  get load(): ChannelLoad | undefined {
+    return this.#network.loadOf?.(this, this.#process);
   }
 
   openStream(path: string, listener: StreamListener, call: CallOptions = {}): ClientStream {

@@ -1,7 +1,7 @@
 import { type Logger, NULL_LOGGER } from '../../../common/logger.js';
 import type { SeededRandom } from '../../../common/seeded-random.js';
 import { formatAddress, ListenError } from '../../../rpc/listen-error.js';
-import type { RpcTransport } from '../../../rpc/transport.js';
+import type { ChannelLoad, RpcChannel, RpcTransport } from '../../../rpc/transport.js';
 import type { EventLoop } from '../time/event-loop.js';
 import type { SimProcess } from '../time/sim-process.js';
 import { type Delays, Link } from './link.js';
@@ -35,6 +35,12 @@ export class SimNetwork {
   observe: ((delivery: Delivery) => void) | undefined;
   /** Like `observe`, for each message that is sent. */
   observeSent: ((departure: Departure) => void) | undefined;
+  /**
+   * The load that a channel reports. Without this, no channel has an I/O thread.
+   *
+   * @internal
+   */
+  loadOf: ((channel: RpcChannel, process: SimProcess) => ChannelLoad | undefined) | undefined;
   readonly dataStreams: SimDataStreams;
   readonly #random: SeededRandom;
   readonly #delays: Delays;

@@ -40,7 +40,7 @@ export interface Departure {
   readonly bytes: Uint8Array;
   /** The first request of its stream: for a unary call, the one that a reply is for. */
   readonly request: Uint8Array;
-  readonly stream: Pick<SimStream, 'isMoving'>;
+  readonly stream: Pick<SimStream, 'isMoving' | 'isUnbroken'>;
 }
 
 /** Options of a SimStream. */
@@ -149,9 +149,14 @@ export class SimStream {
     return this.#clientListener === undefined;
   }
 
+  /** True if the client has neither cancelled the stream nor seen it end. */
+  get isUnbroken(): boolean {
+    return !this.#isCancelled && !this.isClientOver;
+  }
+
   /** True if the client was asked to move, and the stream has not broken since. */
   get isMoving(): boolean {
-    return this.#wasAskedToMove && !this.#isCancelled && !this.isClientOver;
+    return this.#wasAskedToMove && this.isUnbroken;
   }
 
   /** See `StreamListener.onMoveRequested`. */
