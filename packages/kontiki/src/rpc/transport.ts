@@ -192,7 +192,7 @@ export type ChannelState = 'idle' | 'connecting' | 'ready' | 'backoff' | 'closed
  * @internal
  */
 export interface ChannelLoad {
-  /** True if the channel's own thread has little time left. */
+  /** True if the channel's thread is so busy that it or the peer's has little time left. */
   readonly isSaturated: boolean;
   /** The number of I/O threads that could serve a channel. */
   readonly threads: number;

@@ -13,7 +13,7 @@ const MIB = 2 ** 20;
 const OBJECTS_PER_SECOND = 200;
 /** A quarter of the default, so that a small store has shard sets on different drives. */
 const CONTAINER_BYTES = 256 * MIB;
-const WAIT_MS = 1_800_000;
+const WAIT_MS = 480_000;
 
 /** The blocks of a generated store share their bytes, so these are really written. */
 export async function fill({ machine }: AgedNode, objects: number): Promise<void> {
@@ -40,18 +40,19 @@ export async function measureSwap(node: AgedNode): Promise<Figures> {
   const swapped = drives.find(({ folder }) => folder === path)!;
   for (const drive of drives) drive.setSpeed('slow');
   // Asking the node would cost its main thread more than the rebuild does.
-  const countWith = (name: RegExp): number => {
-    const root = `${path}/containers`;
-    const ids = existsSync(root) ? readdirSync(root) : [];
-    return ids.filter((id) => readdirSync(`${root}/${id}`).some((one) => name.test(one))).length;
+  const has = (disk: string, id: string, name: RegExp): boolean => {
+    const folder = `${disk}/containers/${id}`;
+    return existsSync(folder) && readdirSync(folder).some((one) => name.test(one));
   };
-  const shards = countWith(/\.(pack|block)$/);
+  const ids = readdirSync(`${path}/containers`).filter((id) => has(path, id, /\.(pack|block)$/));
+  // With more drives than the code has pieces, a shard may be rebuilt on another drive.
+  const anyHas = (id: string, name: RegExp) => drives.some(({ folder }) => has(folder, id, name));
   // Otherwise the node would begin to rebuild on the other drives.
   machine.child.kill('SIGSTOP');
   for (const step of ['pull', 'format', 'mount'] as const) swapped[step]();
   machine.child.kill('SIGCONT');
-  await poll(() => countWith(/./) > 0);
-  const cost = await node.costOf(() => poll(() => countWith(/^manifest$/) >= shards));
+  await poll(() => ids.some((id) => anyHas(id, /./)));
+  const cost = await node.costOf(() => poll(() => ids.every((id) => anyHas(id, /^manifest$/))));
   await node.untilClean();
   assert.deepEqual((await store.admin.fsck({ verify: false })).problems, []);
   const mebibytes = usedBytes / MIB;

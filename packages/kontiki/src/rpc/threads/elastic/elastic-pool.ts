@@ -16,6 +16,12 @@ import { type CreateThread, createWorker, ThreadLink } from '../thread-link.js';
 import { mainLoadOf, planMoves, type ThreadFacts, threadLoadOf } from './load-plan.js';
 import type { Flow, MemberPool, PoolMember } from './pool-member.js';
 
+/**
+ * A sender cannot see the thread at the other end, which spends about half as much again on each
+ * byte, and so is saturated first.
+ */
+const SENDER_SATURATED = SATURATED / 2;
+
 /** The machine, as the pool sees it. Tests supply their own. */
 export interface PoolMachine {
   readonly threadsMax: number;
@@ -98,6 +104,10 @@ export class ElasticPool implements MemberPool {
     const [best] = this.#serving.toSorted((a, b) => loadOf(a) - loadOf(b));
     if (best !== undefined) this.#placed.set(best, (this.#placed.get(best) ?? 0) + 1);
     return best;
+  }
+
+  isSaturated({ busy }: ThreadLink): boolean | undefined {
+    return busy === undefined ? undefined : this.#machine.threadBusy(busy) >= SENDER_SATURATED;
   }
 
   join(member: PoolMember): void {

@@ -1,4 +1,3 @@
-import { SATURATED } from '../../../common/demand.js';
 import type { Logger } from '../../../common/logger.js';
 import type { GrpcChannel } from '../../grpc/channel.js';
 import { BULK_BYTES_PER_SECOND } from '../../grpc/server-connections.js';
@@ -15,12 +14,6 @@ import type {
 import { ThreadChannel } from '../channel.js';
 import type { ThreadLink } from '../thread-link.js';
 import type { Flow, MovableContext, PoolMember } from './pool-member.js';
-
-/**
- * A sender cannot see the thread at the other end, which spends about half as much again on each
- * byte, and so is saturated first.
- */
-const SENDER_SATURATED = SATURATED / 2;
 
 /** The longest timer of Node: a channel that was given up lets its streams finish. */
 const NO_LIMIT_MS = 2 ** 31 - 1;
@@ -75,9 +68,10 @@ export class MovableChannel implements RpcChannel, PoolMember {
   }
 
   get load(): ChannelLoad | undefined {
-    const busy = this.#current.thread?.busy;
-    if (busy === undefined) return undefined;
-    return { isSaturated: busy >= SENDER_SATURATED, threads: this.#context.pool.serving.length };
+    const { pool } = this.#context;
+    const { thread } = this.#current;
+    const isSaturated = thread && pool.isSaturated(thread);
+    return isSaturated === undefined ? undefined : { isSaturated, threads: pool.serving.length };
   }
 
   get threads(): ThreadLink[] {
