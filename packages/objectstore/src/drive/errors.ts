@@ -1,17 +1,13 @@
 /** What the error of a file operation says about its drive. */
 import { codeOf } from '../common/files.js';
 
+const OF_PROCESS = ['EMFILE', 'ENFILE', 'ENOMEM'];
 /** These concern one name, the space or the process. */
-const HARMLESS = new Set([
-  'ENOENT',
-  'EEXIST',
-  'ENOTEMPTY',
-  'ENOSPC',
-  'EDQUOT',
-  'EMFILE',
-  'ENFILE',
-  'ENOMEM',
-]);
+const HARMLESS = new Set(['ENOENT', 'EEXIST', 'ENOTEMPTY', 'ENOSPC', 'EDQUOT', ...OF_PROCESS]);
+
+/** Whether the process has run out of descriptors or memory. */
+export const isProcessError = (error: unknown): boolean =>
+  OF_PROCESS.some((code) => code === codeOf(error));
 
 /**
  * Whether a file or its drive is broken. File systems differ in the codes that they use for that,

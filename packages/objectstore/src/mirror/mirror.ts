@@ -202,7 +202,7 @@ export class Mirror {
       const what = `${directory.path} does not have the current metadata${why}`;
       logger.log('warn', `${what}, so the node starts from ${copies.members[0]?.path}`);
     }
-    await reconcile(copies, this.hasRecord);
+    await reconcile(copies, this.hasRecord, logger);
   }
 
   async #reportDivergence(logger: Logger): Promise<void> {

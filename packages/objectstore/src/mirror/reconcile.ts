@@ -5,12 +5,24 @@
  * single disk could have. But one may also be corrupt, or lack a file. So each Raft group, and each
  * other file, is taken from the copy in which it is intact and has come furthest. The databases are
  * left to `MirroredRows`, which compares them as it opens them.
+ *
+ * A damaged log may be longer than the intact one that replaces it, so it is kept (spec: O-86e).
  */
-import { readStoredLog } from 'kontiki';
-import { inspectStorage, isWithin } from 'kontiki/internal';
+import type { Logger } from 'kontiki';
+import { basename, dirname, isWithin } from 'kontiki/internal';
+import { isProcessError } from '../drive/errors.js';
 import type { Copies } from './copies.js';
+import { isIntact, type Rank, rankOfGroup, UNREADABLE_RANK } from './group-rank.js';
 import type { Place } from './place.js';
-import { DATABASE, finishUpdate, stageUpdate, type Tree, treeOf, UNREADABLE } from './trees.js';
+import {
+  DATABASE,
+  finishUpdate,
+  type Renames,
+  stageUpdate,
+  type Tree,
+  treeOf,
+  UNREADABLE,
+} from './trees.js';
 
 /** Whether the `node.json` of a place can be read. */
 export type HasRecord = (place: Place) => Promise<boolean>;
@@ -20,25 +32,39 @@ const unitOf = (name: string): string => /^\/[^/]+\/raft\/[^/]+/.exec(name)?.[0]
 
 const MASTER_KEY = '/master.key';
 
-/** The higher rank wins, number by number. */
-type Rank = readonly number[];
+/** A role keeps so many folders `raft.corrupt-N` in each copy. */
+const MAX_KEPT = 3;
 
 function compare(a: Rank, b: Rank): number {
   for (const [n, value] of a.entries()) if (value !== b[n]) return value - (b[n] ?? -1);
   return a.length - b.length;
 }
 
-async function rankOfGroup({ fs, path }: Place, unit: string): Promise<Rank> {
-  const [inspected, end] = await Promise.allSettled([
-    inspectStorage(path + unit, { fs }),
-    // Only this notices that the last segment is gone.
-    readStoredLog(path + unit, { from: Number.MAX_SAFE_INTEGER - 1, fileSystem: fs }),
-  ]);
-  if (inspected.status === 'rejected' || end.status === 'rejected') return [0];
-  const { canStart, problems, segments, metadata } = inspected.value;
-  const { term = 0, index = -1 } = end.value.last ?? {};
-  const entries = segments.reduce((sum, segment) => sum + segment.entries, 0);
-  return [1, Number(canStart), -problems.length, term, index, metadata?.term ?? 0, entries];
+/** Like `Copies.onEach`, but an error of this process drops no copy, and is thrown. */
+async function readEach(copies: Copies, read: (place: Place) => Promise<unknown>): Promise<void> {
+  const errors: unknown[] = [];
+  await copies.onEach((place) =>
+    read(place).catch((error) => {
+      if (!isProcessError(error)) throw error;
+      errors.push(error);
+    }),
+  );
+  if (errors.length > 0) throw errors[0];
+}
+
+/** Names for the damaged groups of a copy, such as `/om/raft.corrupt-1/GROUP`. */
+async function namesToKeep({ fs, path }: Place, units: readonly string[]): Promise<Renames> {
+  const freeFolderFor = async (unit: string): Promise<string> => {
+    for (let number = 1; number <= MAX_KEPT; number++) {
+      const folder = `${dirname(unit)}.corrupt-${number}`;
+      if (!(await fs.exists(path + folder))) return folder;
+    }
+    const kept = `${path}${dirname(unit)}.corrupt-*`;
+    throw new Error(`its ${unit.slice(1)} is damaged, and it already keeps ${MAX_KEPT} of ${kept}`);
+  };
+  const renames: [string, string][] = [];
+  for (const unit of units) renames.push([unit, `${await freeFolderFor(unit)}/${basename(unit)}`]);
+  return renames;
 }
 
 /** The units in which the copies differ. */
@@ -50,6 +76,8 @@ function differences(trees: readonly Tree[]): Set<string> {
 
 class Comparison {
   readonly trees = new Map<Place, Tree>();
+  /** By copy: its damaged groups that lose, and may have more entries than the winner. */
+  readonly damaged = new Map<Place, string[]>();
   readonly #copies: Copies;
   readonly #hasRecord: HasRecord;
 
@@ -61,16 +89,18 @@ class Comparison {
   /** Returns the best copy of each unit that differs. */
   async run(hasDigests: boolean): Promise<Map<string, Place>> {
     const copies = this.#copies;
-    await copies.onEach(async (place) => {
+    await readEach(copies, async (place) => {
       this.trees.set(place, await treeOf(place, { hasDigests }));
     });
     this.#dropWithOtherDatabases();
     const best = new Map<string, Place>();
     const { members } = copies;
     for (const unit of differences(members.map((place) => this.treeOf(place)))) {
-      const ranked = await Promise.all(
-        members.map(async (place) => ({ place, rank: await this.#rankOf(place, unit) })),
-      );
+      const ranks = new Map<Place, Rank>();
+      await readEach(copies, async (place) => ranks.set(place, await this.#rankOf(place, unit)));
+      // The copy that was dropped may be the best one of an earlier unit.
+      if (copies.members.length < members.length) return await this.#runAgain(hasDigests);
+      const ranked = members.map((place) => ({ place, rank: ranks.get(place) as Rank }));
       const [first] = ranked.sort((a, b) => compare(b.rank, a.rank));
       const leading = ranked.filter(({ rank }) => compare(rank, first?.rank ?? []) === 0);
       const versions = new Set(leading.map(({ place }) => this.treeOf(place).get(unit)));
@@ -82,13 +112,25 @@ class Comparison {
         return new Map();
       }
       best.set(unit, first?.place as Place);
+      for (const { place, rank } of ranked.slice(1)) {
+        if (isIntact(rank) || !this.#hasLog(place, unit)) continue;
+        this.damaged.set(place, [...(this.damaged.get(place) ?? []), unit]);
+      }
     }
     return best;
   }
 
+  #runAgain(hasDigests: boolean): Promise<Map<string, Place>> {
+    this.damaged.clear();
+    return this.run(hasDigests);
+  }
+
   /** It must overwrite no other copy, which may have the entries that `restore` needs. */
-  #isBrokenLog(place: Place, unit: string, [, canStart]: Rank): boolean {
-    if (canStart === 1 || !/^\/(om|scm)\/raft\//.test(unit)) return false;
+  #isBrokenLog(place: Place, unit: string, rank: Rank): boolean {
+    return !isIntact(rank) && /^\/(om|scm)\/raft\//.test(unit) && this.#hasLog(place, unit);
+  }
+
+  #hasLog(place: Place, unit: string): boolean {
     return [...this.treeOf(place).keys()].some((name) => name.startsWith(`${unit}/current/log_`));
   }
 
@@ -109,7 +151,7 @@ class Comparison {
     const tree = this.treeOf(place);
     if (!tree.has(unit)) return [-1];
     const isLost = ([name, kind]: [string, string]) => kind === UNREADABLE && isWithin(name, unit);
-    if ([...tree].some(isLost)) return [-0.5];
+    if ([...tree].some(isLost)) return UNREADABLE_RANK;
     if (unit === '/node.json') return [Number(await this.#hasRecord(place))];
     if (unit === MASTER_KEY) {
       const all = this.#copies.members.map((one) => this.treeOf(one).get(unit));
@@ -117,7 +159,9 @@ class Comparison {
     }
     if (!unit.includes('/raft/')) return [0];
     const files = [...tree.keys()].filter((name) => isWithin(name, unit)).length;
-    return [...(await rankOfGroup(place, unit)), files];
+    const rank = await rankOfGroup(place, unit);
+    // The number of files must not take the place of `canStart`.
+    return [...(rank.length > 1 ? rank : [...rank, 0]), files];
   }
 
   /**
@@ -136,7 +180,11 @@ class Comparison {
   }
 }
 
-export async function reconcile(copies: Copies, hasRecord: HasRecord): Promise<void> {
+export async function reconcile(
+  copies: Copies,
+  hasRecord: HasRecord,
+  logger: Logger,
+): Promise<void> {
   await copies.onEach(finishUpdate);
   while (copies.members.length > 1) {
     const comparison = new Comparison(copies, hasRecord);
@@ -144,9 +192,16 @@ export async function reconcile(copies: Copies, hasRecord: HasRecord): Promise<v
     if (best.size === 0) return;
     const { members } = copies;
     const sourceOf = (name: string): Place => best.get(unitOf(name)) as Place;
-    await copies.onEach((place) =>
-      stageUpdate(place, [comparison.treeOf(place), comparison.merged(place, best)], sourceOf),
-    );
+    await copies.onEach(async (place) => {
+      const kept = await namesToKeep(place, comparison.damaged.get(place) ?? []);
+      const trees = [comparison.treeOf(place), comparison.merged(place, best)] as const;
+      await stageUpdate(place, trees, sourceOf, kept);
+      for (const [from, to] of kept) {
+        const what = `${place.path}${from} is damaged, and is replaced from ${sourceOf(from).path}`;
+        const next = 'Check that drive. If no recent write is missing, delete that folder';
+        logger.log('warn', `${what}. It is kept as ${place.path}${to}. ${next}`);
+      }
+    });
     await copies.onEach(finishUpdate);
     if (copies.members === members) return;
   }

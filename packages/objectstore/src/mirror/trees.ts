@@ -1,6 +1,6 @@
 /** Lists the files of a copy of the metadata, and replaces some of them in one atomic step. */
 import { createHash } from 'node:crypto';
-import { dirname } from 'kontiki/internal';
+import { dirname, isWithin } from 'kontiki/internal';
 import {
   codeOf,
   contentOf,
@@ -105,7 +105,11 @@ export async function copyTree(from: Root, tree: Tree, to: Root): Promise<void> 
   await syncFolders(to, [...tree.keys()]);
 }
 
+export type Renames = readonly (readonly [from: string, to: string])[];
+
 interface Plan {
+  /** The folders that get another name before anything else changes. */
+  readonly kept?: Renames;
   readonly removed: readonly string[];
   readonly folders: readonly string[];
   /** The file at each position waits in `UPDATE_FOLDER` under that number. */
@@ -121,9 +125,12 @@ export async function stageUpdate(
   root: Root,
   [present, wanted]: readonly [Tree, Tree],
   sourceOf: (name: string) => Root,
+  kept: Renames = [],
 ): Promise<void> {
-  const changed = [...wanted].filter(([name, kind]) => present.get(name) !== kind);
+  const isKept = (name: string): boolean => kept.some(([from]) => isWithin(name, from));
+  const changed = [...wanted].filter(([name, kind]) => present.get(name) !== kind || isKept(name));
   const plan: Plan = {
+    ...(kept.length > 0 && { kept }),
     removed: [...present.keys()].filter((name) => !wanted.has(name)),
     folders: changed.flatMap(([name, kind]) => (kind === FOLDER ? name : [])),
     files: changed.flatMap(([name, kind]) => (kind === FOLDER ? [] : name)),
@@ -148,16 +155,25 @@ export async function finishUpdate(root: Root): Promise<void> {
     // The process that has stored the plan may have ended before this fsync.
     await fs.syncDirectory(folder);
     const plan = decodeRecord(PLAN, Buffer.from(record).toString(), folder) as Plan;
+    for (const [from, to] of plan.kept ?? []) await keep(root, from, to);
     for (const name of plan.removed) await fs.removeTree(path + name);
     for (const name of plan.folders) await makeDirectory(fs, path + name);
     for (const [n, name] of plan.files.entries()) {
       if (await fs.exists(`${folder}/${n}`)) await fs.rename(`${folder}/${n}`, path + name);
     }
-    await syncFolders(root, [...plan.removed, ...plan.files]);
+    await syncFolders(root, [...plan.removed, ...plan.folders, ...plan.files]);
     await forgetPlan(fs, folder);
   }
   await fs.removeTree(folder);
   await fs.syncDirectory(path);
+}
+
+/** After a crash, `from` may already be the replacement, which must not move too. */
+async function keep(root: Root, from: string, to: string): Promise<void> {
+  const { fs, path } = root;
+  await createDirectory(fs, dirname(path + to));
+  if (!(await fs.exists(path + to))) await fs.rename(path + from, path + to);
+  await syncFolders(root, [to, from]);
 }
 
 /** A plan that came back would undo later writes. */
