@@ -1,4 +1,5 @@
 /** Makes orphans the place of blocks that have lost their own. Only `Orphans` calls this. */
+import { readBuffer } from '../../common/files.js';
 import type { Chunk } from '../../model/checksums.js';
 import type { Environment } from '../environment.js';
 import { hasChunks, slicesOf } from '../storage/block-reader.js';
@@ -28,7 +29,7 @@ export async function matchFolder(
   const blocks = new Map<number, Block>();
   for await (const block of container.blocks()) blocks.set(block.localId, block);
   const names = new Set((await fs.list(directory)).map(({ name }) => name));
-  const records = await findRecords(fs, directory, names, blocks);
+  const records = await findRecords((path) => readBuffer(fs, path), directory, names, blocks);
   const filled = [...blocks.values()].filter(({ length }) => length > 0);
   const paths: string[] = [];
   const namesakes: string[] = [];
@@ -67,7 +68,8 @@ export async function adoptRecords(
   const { directory } = container;
   // An open descriptor would hide that a block's present pack is gone.
   files.forgetDirectory(directory);
-  for await (const { block, record, bytes } of matchRecords(fs, [directory, pack], container)) {
+  const read = (path: string): Promise<Buffer> => readBuffer(fs, path);
+  for await (const { block, record, bytes } of matchRecords(read, [directory, pack], container)) {
     // Without checksums, the record could be that of a log entry which was truncated.
     if (block.record === undefined && block.chunks[0]?.checksums.length === 0) continue;
     if (await hasChunks(environment, container, block)) continue;

@@ -1,6 +1,5 @@
 /** Looks for the bytes of blocks in files, where no row says that they are. It changes nothing. */
 
-import type { VirtualFileSystem } from 'kontiki';
 import { basename } from 'kontiki/internal';
 import { namesIn, readBuffer, unlessMissing } from '../../common/files.js';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
@@ -36,8 +35,10 @@ const MAX_DEPTH = 8;
 /** Stands for the local id of a record whose header is broken. */
 const UNKNOWN_ID = -1;
 
-async function readPack(fs: VirtualFileSystem, path: string, pack: number) {
-  const bytes = await readBuffer(fs, path);
+/** Reads a whole file. The caller decides whether a read error ends the search. */
+export type ReadFile = (path: string) => Promise<Buffer>;
+
+function parsePack(bytes: Buffer, pack: number) {
   const broken: PackPosition[] = [];
   const records = [...recordsIn(bytes, [pack, 0], (at) => broken.push(at))];
   return { bytes, records: records.filter(({ localId }) => localId !== TRAILER_ID), broken };
@@ -45,11 +46,11 @@ async function readPack(fs: VirtualFileSystem, path: string, pack: number) {
 
 /** The bytes behind a broken header are tried for each block that has no record. */
 export async function* matchRecords(
-  fs: VirtualFileSystem,
+  read: ReadFile,
   [directory, pack]: readonly [string, number],
   rows: Rows,
 ): AsyncGenerator<Match, void> {
-  const { bytes, records, broken } = await readPack(fs, `${directory}/${pack}.pack`, pack);
+  const { bytes, records, broken } = parsePack(await read(`${directory}/${pack}.pack`), pack);
   const match = async (localId: number, record: PackPosition): Promise<Match[]> => {
     const block = await rows.load(localId);
     const [chunk, more] = typeof block === 'object' ? block.chunks : [];
@@ -70,7 +71,7 @@ export async function* matchRecords(
 
 /** The last matching record of each block in the packs among `names`, by local id. */
 export async function findRecords(
-  fs: VirtualFileSystem,
+  read: ReadFile,
   directory: string,
   names: Iterable<string>,
   blocks: ReadonlyMap<number, Block>,
@@ -78,7 +79,7 @@ export async function findRecords(
   const rows: Rows = { load: (id) => blocks.get(id), blocks: () => blocks.values() };
   const found = new Map<number, PackPosition>();
   for (const pack of packsAmong(names)) {
-    for await (const { block, record } of matchRecords(fs, [directory, pack], rows)) {
+    for await (const { block, record } of matchRecords(read, [directory, pack], rows)) {
       found.set(block.localId, record);
     }
   }
@@ -140,7 +141,7 @@ export class FileSearch {
       const [, number, kind] = FILE_NAME.exec(basename(path)) ?? [];
       if (kind === 'block') add(Number(number), [path, 0]);
       if (kind !== 'pack') return;
-      const { records, broken } = await readPack(fs, path, 0);
+      const { records, broken } = parsePack(await readBuffer(fs, path), 0);
       const placeOf = ([, at]: PackPosition): Place => [path, at + RECORD_HEADER_BYTES];
       for (const { localId, position } of records) add(localId, placeOf(position));
       for (const position of broken) add(UNKNOWN_ID, placeOf(position));

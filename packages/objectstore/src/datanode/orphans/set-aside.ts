@@ -1,6 +1,6 @@
 /**
  * The folder `set-aside` of a disk takes the orphans that lay in the folder of a container when
- * that was cleaned up, moved or deleted. Only `Orphans` calls this.
+ * that was cleaned up, moved or deleted. Only `Orphans` changes it.
  */
 
 import { makeDirectory, namesIn } from '../../common/files.js';
@@ -10,7 +10,7 @@ import type { Environment } from '../environment.js';
 import type { Container } from '../storage/container.js';
 import { OWN_FILE } from '../storage/rows.js';
 
-export const setAsideDirectoryOf = (disk: Disk): string => `${disk.path}/set-aside`;
+export const setAsideDirectoryOf = (disk: Pick<Disk, 'path'>): string => `${disk.path}/set-aside`;
 
 /** Whether the store cannot have written a file of this name into a container's folder. */
 export const isStray = (name: string): boolean =>

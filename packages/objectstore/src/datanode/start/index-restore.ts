@@ -6,13 +6,18 @@
  * (spec: O-13).
  */
 import type { VirtualFileSystem } from 'kontiki';
+import { basename } from 'kontiki/internal';
 import type { Database } from '../../db/database.js';
 import { markCoded } from '../../db/format.js';
 import { numberKey, numberOfKey } from '../../db/keys.js';
+import { DamagedFiles } from '../../db/salvage/damaged-files.js';
 import type { Table } from '../../db/types.js';
+import { problemOf } from '../../model/errors.js';
 import { readDiskIdentity } from '../disk/disk-identity.js';
+import type { Environment } from '../environment.js';
 import { raiseLevel } from '../level.js';
 import { findRecords } from '../orphans/search.js';
+import { setAsideDirectoryOf } from '../orphans/set-aside.js';
 import { heldRowsOf, replaceBlock } from '../storage/block-rows.js';
 import { type Manifest, TRAILER_VERSION } from '../storage/manifest.js';
 import {
@@ -27,6 +32,7 @@ import {
   INDEX_ID,
   keyOf,
   MARKS,
+  OWN_FILE,
   originOf,
   PACKS,
   PIPELINES,
@@ -48,10 +54,23 @@ export interface IndexRestore {
 /** No disk bears it, so every container is verified and no unknown file is removed. */
 const UNKNOWN_MARK = 'restored';
 
-/** Returns the last paths of the disks that had containers and were not found. */
-export async function reconcileIndex(restore: IndexRestore): Promise<string[]> {
+export interface Reconciled {
+  /** By the last path of each disk that had containers and was not found: the error there. */
+  readonly missing: ReadonlyMap<string, string | undefined>;
+  /** By the path of each file or folder that could not be read: the rest of a sentence on it. */
+  readonly damaged: ReadonlyMap<string, string>;
+}
+
+interface Reading {
+  readonly index: Database;
+  readonly files: DamagedFiles;
+}
+
+/** A read error removes no row, and ends nothing (spec: O-137d). */
+export async function reconcileIndex(restore: IndexRestore): Promise<Reconciled> {
   const { index, fs } = restore;
-  const disks = await findDisks(restore);
+  const reading = { index, files: new DamagedFiles(fs) };
+  const { disks, errors } = await findDisks(restore);
   const known = new Map(await index.all(DISKS));
   // The logs of the pipelines were lost with the directory.
   for (const rows of [PIPELINES, APPLIED] as Table<unknown>[]) await clear(index, rows);
@@ -59,8 +78,13 @@ export async function reconcileIndex(restore: IndexRestore): Promise<string[]> {
     for (const id of [...known.keys(), ...disks.keys()]) tx.put(MARKS, id, [UNKNOWN_MARK]);
     for (const [id, path] of disks) tx.put(DISKS, id, path);
   });
-  if (restore.lost !== undefined) await findLostRows(restore, disks, restore.lost);
-  const missing = new Set<string>();
+  if (restore.lost !== undefined) await findLostRows(reading, disks, restore.lost);
+  const missing = new Map<string, string | undefined>();
+  const folders = new Map<string, ReadonlySet<string>>();
+  for (const [diskId, path] of disks) {
+    const names = await reading.files.namesIn(`${path}/containers`);
+    if (!reading.files.problems.has(`${path}/containers`)) folders.set(diskId, new Set(names));
+  }
   const containers = await index.all(CONTAINERS);
   for (const [done, [key, stored]] of containers.entries()) {
     restore.onProgress(done, containers.length);
@@ -68,16 +92,21 @@ export async function reconcileIndex(restore: IndexRestore): Promise<string[]> {
     const state = stored.state === 'open' ? 'sealed' : stored.state;
     const row: ContainerRow = { ...stored, state, logEnd: undefined, recoverFrom: undefined };
     const isReplica = state === 'sealed' || state === 'closed';
-    let home: string | undefined;
-    for (const diskId of isReplica ? [row.diskId, ...disks.keys()] : []) {
-      const isHere =
-        disks.has(diskId) && (await fs.exists(`${disks.get(diskId)}/containers/${id}`));
-      if (isHere) home ??= diskId;
-    }
+    const candidates = isReplica ? [row.diskId, ...disks.keys()] : [];
+    const home = candidates.find((diskId) => folders.get(diskId)?.has(`${id}`));
     if (home !== undefined) {
-      await reconcile(restore, id, { ...row, diskId: home }, `${disks.get(home)}/containers/${id}`);
-    } else if (isReplica && !disks.has(row.diskId)) {
-      if (row.isWrittenOff !== true) missing.add(known.get(row.diskId) ?? row.diskId);
+      const disk = { path: disks.get(home) as string };
+      const [directory, aside] = [`${disk.path}/containers`, setAsideDirectoryOf(disk)];
+      await reconcile(
+        reading,
+        id,
+        { ...row, diskId: home },
+        `${directory}/${id}`,
+        `${aside}/${id}`,
+      );
+    } else if (isReplica && !folders.has(row.diskId)) {
+      const path = known.get(row.diskId) ?? row.diskId;
+      if (row.isWrittenOff !== true && !disks.has(row.diskId)) missing.set(path, errors.get(path));
       index.write((tx) => tx.put(CONTAINERS, key, row));
     } else {
       for (const rows of [BLOCKS, PACKS] as Table<unknown>[]) await clear(index, rows, key);
@@ -85,19 +114,24 @@ export async function reconcileIndex(restore: IndexRestore): Promise<string[]> {
     }
     await index.capacity();
   }
-  return [...missing];
+  return { missing, damaged: reading.files.problems };
 }
 
-/** The paths of this index's disks, by their ids. */
-async function findDisks({ index, fs, disks }: IndexRestore): Promise<Map<string, string>> {
+/** The paths of this index's disks, by their ids, and the errors at the paths that nobody named. */
+async function findDisks({ index, fs, disks }: IndexRestore) {
+  const errors = new Map<string, string>();
   const found = new Map<string, string>();
   const former = (await index.all(DISKS)).map(([, path]) => path);
   for (const path of new Set([...disks, ...former])) {
-    const identity = await readDiskIdentity(fs, path);
+    const identity = await readDiskIdentity(fs, path).catch((error) => {
+      if (disks.includes(path)) throw error;
+      errors.set(path, problemOf(error));
+      return undefined;
+    });
     if (identity === undefined || identity.indexId !== index.get(INDEX_ID, '')) continue;
     if (!found.has(identity.id)) found.set(identity.id, path);
   }
-  return found;
+  return { disks: found, errors };
 }
 
 async function clear(index: Database, rows: Table<unknown>, prefix = ''): Promise<void> {
@@ -109,7 +143,7 @@ async function clear(index: Database, rows: Table<unknown>, prefix = ''): Promis
 
 /** Gives the index those rows of a manifest whose bytes are in its folder (spec: O-57). */
 export async function indexManifest(
-  restore: Pick<IndexRestore, 'index' | 'fs'>,
+  restore: Pick<Environment, 'index' | 'fs' | 'logger'>,
   { formatVersion, id, row, blocks }: Manifest,
   [diskId, directory]: readonly [string, string],
 ): Promise<ContainerRow> {
@@ -126,15 +160,22 @@ export async function indexManifest(
     stamp: undefined,
   };
   const adopted = { ...row, ...outdated, origin: originOf(row), diskId };
-  return await reconcile(restore, id, adopted, directory);
+  const files = new DamagedFiles(restore.fs);
+  const stored = await reconcile({ index: restore.index, files }, id, adopted, directory);
+  for (const [path, problem] of files.problems) restore.logger.log('warn', `${path} ${problem}`);
+  return stored;
 }
 
-/** Keeps those rows of a container whose bytes are in its folder, and stores `row` with totals. */
+/**
+ * Keeps those rows of a container whose bytes are in its folder, and stores `row` with totals. The
+ * files in `aside` count too, since the next startup returns them to that folder (spec: O-13f).
+ */
 async function reconcile(
-  { index, fs }: Pick<IndexRestore, 'index' | 'fs'>,
+  { index, files }: Reading,
   id: number,
   row: ContainerRow,
   directory: string,
+  aside?: string,
 ): Promise<ContainerRow> {
   const prefix = numberKey(id);
   const blocks = new Map<number, Block>();
@@ -142,8 +183,18 @@ async function reconcile(
     const localId = numberOfKey(key, prefix.length);
     if (stored !== TOMBSTONE) blocks.set(localId, fromBlockRow(localId, stored));
   }
-  const names = new Set((await fs.list(directory)).map(({ name }) => name));
-  const records = await findRecords(fs, directory, names, blocks);
+  const folders = aside === undefined ? [directory] : [aside, directory];
+  const paths = new Map<string, string>();
+  for (const folder of folders) {
+    for (const name of (await files.namesIn(folder)) ?? []) {
+      if (OWN_FILE.test(name)) paths.set(name, `${folder}/${name}`);
+    }
+  }
+  const names = new Set(paths.keys());
+  const read = (path: string) => files.readAll(paths.get(basename(path)) as string);
+  const records = await findRecords(read, directory, names, blocks);
+  // Compaction may have moved a record to the very bytes that cannot be read.
+  const isUnread = [...folders, ...paths.values()].some((path) => files.problems.has(path));
   await clear(index, PACKS, prefix);
   const rows = heldRowsOf(index, id);
   rows.packs.beginResidence('rows');
@@ -158,9 +209,10 @@ async function reconcile(
     for (const [localId, old] of blocks) {
       const hasFile = old.length === 0 || names.has(`${localId}.block`);
       // A record that is not found in a pack which still exists is corrupt, and is repaired.
-      const corrupt = names.has(`${old.record?.[0]}.pack`) && !hasFile ? old.record : undefined;
+      const mayBeThere = isUnread || names.has(`${old.record?.[0]}.pack`);
+      const corrupt = mayBeThere && !hasFile ? old.record : undefined;
       const block = { ...old, record: records.get(localId) ?? corrupt };
-      const after = block.record === undefined && !hasFile ? undefined : block;
+      const after = block.record === undefined && !hasFile && !isUnread ? undefined : block;
       stored = {
         ...stored,
         ...replaceBlock(tx, { ...rows, row: stored }, localId, [undefined, after]),

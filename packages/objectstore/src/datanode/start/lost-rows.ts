@@ -3,12 +3,11 @@
  * It changes no file. The pieces of a shard are found by their trailers at the next startup, in the
  * same way as after a crash; see `piece-recovery.ts`.
  */
-import type { VirtualFileSystem } from 'kontiki';
-import { namesIn } from '../../common/files.js';
 import type { Database } from '../../db/database.js';
 import { numberKey, numberOfKey } from '../../db/keys.js';
+import type { DamagedFiles } from '../../db/salvage/damaged-files.js';
 import { raiseLevel } from '../level.js';
-import { readManifest, TRAILER_VERSION } from '../storage/manifest.js';
+import { type Manifest, parseManifest, TRAILER_VERSION } from '../storage/manifest.js';
 import {
   BLOCKS,
   CONTAINERS,
@@ -31,7 +30,7 @@ export interface LostRows {
 
 interface Restore {
   readonly index: Database;
-  readonly fs: VirtualFileSystem;
+  readonly files: DamagedFiles;
 }
 
 /** `disks` are the paths by their ids. */
@@ -40,10 +39,10 @@ export async function findLostRows(
   disks: ReadonlyMap<string, string>,
   { provenanceOf, ranges }: LostRows,
 ): Promise<void> {
-  const { index, fs } = restore;
+  const { index, files } = restore;
   const isDamaged = damageTestOf(ranges);
   for (const [diskId, path] of disks) {
-    for (const name of await namesIn(fs, `${path}/containers`)) {
+    for (const name of (await files.namesIn(`${path}/containers`)) ?? []) {
       if (!/^[1-9]\d*$/.test(name)) continue;
       const [id, directory] = [Number(name), `${path}/containers/${name}`];
       const stored = await index.load(CONTAINERS, numberKey(id));
@@ -78,13 +77,22 @@ function damageTestOf(ranges: LostRows['ranges']): (id: number) => boolean {
     ids.has(id) || overlapping.some(([from, end]) => from < prefixOf(id + 1) && end > prefixOf(id));
 }
 
-/** A folder with a manifest needs none, since startup adopts it. */
+async function manifestIn(
+  files: DamagedFiles,
+  directory: string,
+  id: number,
+): Promise<Manifest | undefined> {
+  if ((await files.namesIn(directory))?.includes(MANIFEST) !== true) return undefined;
+  return parseManifest(await files.readAll(`${directory}/${MANIFEST}`), id);
+}
+
+/** A folder with an intact manifest needs none, since startup adopts it. */
 async function newRow(
-  { index, fs }: Restore,
+  { index, files }: Restore,
   [id, diskId, directory]: readonly [number, string, string],
   provenance: Provenance | undefined,
 ): Promise<ContainerRow | undefined> {
-  if (provenance === undefined || (await fs.exists(`${directory}/${MANIFEST}`))) return undefined;
+  if (provenance === undefined || (await manifestIn(files, directory, id))) return undefined;
   const blocks = await index.all(BLOCKS, numberKey(id));
   // The files of a replica do not have the checksums of its blocks.
   if (provenance.shard === undefined && blocks.length === 0) return undefined;
@@ -94,8 +102,8 @@ async function newRow(
   return { state: 'open', diskId, ...provenance, commitSequenceId, ...totals };
 }
 
-async function addManifestRows({ index, fs }: Restore, id: number, directory: string) {
-  const manifest = await readManifest(fs, directory, id);
+async function addManifestRows({ index, files }: Restore, id: number, directory: string) {
+  const manifest = await manifestIn(files, directory, id);
   if (manifest === undefined) return;
   if (manifest.formatVersion === TRAILER_VERSION) raiseLevel(index, TRAILER_LEVEL);
   const present = new Set((await index.all(BLOCKS, numberKey(id))).map(([key]) => key));

@@ -51,8 +51,12 @@ export async function readManifest(
   directory: string,
   id: number | undefined,
 ): Promise<Manifest | undefined> {
-  const bytes =
-    (await unlessMissing(readBuffer(fs, `${directory}/${MANIFEST}`))) ?? Buffer.alloc(0);
+  const bytes = await unlessMissing(readBuffer(fs, `${directory}/${MANIFEST}`));
+  return bytes && parseManifest(bytes, id);
+}
+
+/** Undefined unless the bytes are an intact manifest of the container `id`. */
+export function parseManifest(bytes: Buffer, id: number | undefined): Manifest | undefined {
   const body = bytes.subarray(0, bytes.lastIndexOf('\n', -2) + 1);
   if (body.length === 0 || bytes.toString('utf8', body.length) !== `${crc32c(body)}\n`) {
     return undefined;

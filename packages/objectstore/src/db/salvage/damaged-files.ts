@@ -66,6 +66,12 @@ export class DamagedFiles {
     return await this.read(path, 0, await this.sizeOf(path));
   }
 
+  /** Undefined for a folder that is missing or cannot be read. */
+  async namesIn(folder: string): Promise<string[] | undefined> {
+    const listing = unlessMissing(this.fs.list(folder));
+    return (await listing.catch((error) => this.#skip(folder, error)))?.map(({ name }) => name);
+  }
+
   #skip(path: string, error: unknown): undefined {
     if (!isUnreadable(error)) throw error;
     this.note(path, `cannot be read (${messageOf(error)})`);

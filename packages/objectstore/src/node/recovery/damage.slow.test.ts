@@ -7,6 +7,7 @@ import { inParallel } from '../../common/tasks.js';
 import { filesOf } from '../../db/engine/files.test-support.js';
 import { ByteReader } from '../../db/engine/level/bytes.js';
 import { entriesOf, FOOTER_BYTES, handleOf, indexesOf } from '../../db/engine/level/table-file.js';
+import { failingReads } from '../../drive/read-errors.test-support.js';
 import { machinePlatform } from '../platform.js';
 import { inProcessCluster, QUICK } from '../test/cluster.test-support.js';
 import { restoreNode } from './restore.js';
@@ -27,7 +28,7 @@ async function setUp(raft: object = SHORT_LOG) {
   const disks = ['a', 'b', 'c'].map((name) => `${directory}-${name}`);
   const bodies = new Map<string, Buffer>();
   const client = () => cluster.nodes[0].client;
-  const start = () => cluster.start(0, { disks });
+  const start = (named = disks) => cluster.start(0, { disks: named });
   await start();
   await client().createBucket('data');
   return {
@@ -69,9 +70,9 @@ async function setUp(raft: object = SHORT_LOG) {
         const names = existsSync(`${disk}/backups`) ? readdirSync(`${disk}/backups`) : [];
         return names.filter((name) => name.includes(kind)).map((name) => `${disk}/backups/${name}`);
       }),
-    restore: () =>
-      restoreNode(machinePlatform(), {
-        ...{ source: 'backup', directory, disks, signal: new AbortController().signal },
+    restore: (platform = machinePlatform(), named = disks) =>
+      restoreNode(platform, {
+        ...{ source: 'backup', directory, disks: named, signal: new AbortController().signal },
         ...{ onProgress() {}, confirm: () => true },
       }),
   };
@@ -210,5 +211,37 @@ test('restore takes each entry of a log from the copy in which it is readable', 
   }
   await node.restore();
   await node.start();
+  assert.deepEqual(await node.lost(), []);
+});
+
+/** A machine on which each read of the matching files fails. */
+function unableToRead(pattern: RegExp) {
+  const platform = machinePlatform();
+  const codeFor = (path: string) => (pattern.test(path) ? 'EIO' : undefined);
+  return { ...platform, fileSystem: failingReads(platform.fileSystem, codeFor) };
+}
+
+test('restore names the packs that it cannot read, and keeps their rows (O-137d)', async () => {
+  await using node = await setUp();
+  await node.fill('key', 10, 3000);
+  await node.client().admin.backUpToDisks();
+  await node.stop();
+  node.remove('');
+  const { warnings } = await node.restore(unableToRead(/\.pack$|\/manifest$/));
+  assert.match(warnings.join(), /containers\/\d+\/\d+\.pack cannot be read \(EIO/);
+  await node.start();
+  assert.deepEqual(await node.lost(), []);
+});
+
+test('restore does without a dead drive that no --disk names (O-137d)', async () => {
+  await using node = await setUp();
+  await node.fill('key', 10);
+  await node.client().admin.backUpToDisks();
+  await node.stop();
+  node.remove('');
+  writeFileSync(`${node.disks[2]}/disk.json`, 'corrupt');
+  const { warnings } = await node.restore(undefined, node.disks.slice(0, 2));
+  assert.match(warnings.join(), /-c had containers, and is missing: .*disk.json is corrupt/);
+  await node.start(node.disks.slice(0, 2));
   assert.deepEqual(await node.lost(), []);
 });

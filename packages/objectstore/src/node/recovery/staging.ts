@@ -79,7 +79,7 @@ export class Staging {
     const index = await openDatabase(platform, path, INDEX_FORMAT);
     const id = index.get(INDEX_ID, '') ?? disks.owner?.indexId;
     if (id !== index.get(INDEX_ID, '')) index.write((tx) => tx.put(INDEX_ID, '', id));
-    const missing = await reconcileIndex({
+    const { missing, damaged } = await reconcileIndex({
       index,
       fs: platform.fileSystem,
       disks: disks.paths,
@@ -89,9 +89,13 @@ export class Staging {
         onProgress(`Compared ${done} of ${total} containers with the disks`);
       },
     }).finally(() => index.close());
-    for (const disk of missing) {
+    for (const [disk, error] of missing) {
+      const why = error === undefined ? '' : `: ${error}`;
       const next = 'If it still exists, mount it and name it with --disk';
-      warn(`the disk that was at ${disk} had containers, and is missing. ${next}`);
+      warn(`the disk that was at ${disk} had containers, and is missing${why}. ${next}`);
+    }
+    for (const [path, problem] of damaged) {
+      warn(`${path} ${problem}. Its blocks keep their rows. After the startup, run \`fsck\``);
     }
   }
 
