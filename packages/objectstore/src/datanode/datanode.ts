@@ -280,6 +280,7 @@ export class Datanode implements DatanodeRole {
     const { address } = this.#context.node;
     const findings = findingsOf(this.#containers, address, await this.unaccounted());
     findings.push(...(await this.#inventory.findings(address)));
+    findings.push(...(await this.backups.laterFindings(address)));
     return [...findings, ...this.knownFindings];
   }
 

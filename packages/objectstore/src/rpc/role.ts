@@ -108,9 +108,9 @@ export interface BackupStorage {
   forgetMetadataFailure(): void;
   /** The latest backup of the metadata, with the last time at which it was found to be current. */
   latest(): Promise<LatestBackup | undefined>;
-  /** Whether a backup has come further than this entry of the OM's log. */
-  hasLater(appliedIndex: number): Promise<boolean>;
-  /** Takes such backups out of the rotation. */
+  /** Whether every backup is readable and no later than this entry of the OM's log. */
+  clearOfLater(appliedIndex: number): Promise<boolean>;
+  /** Takes later backups out of the rotation, and keeps unreadable ones for another comparison. */
   keepLater(appliedIndex: number): Promise<void>;
   /** Begins to read all backups. A damaged one makes the next round write a new one. */
   requestScrub(): void;

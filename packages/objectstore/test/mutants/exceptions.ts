@@ -186,7 +186,7 @@ const OUT_OF_REACH: readonly Exception[] = [
     }),
   ),
   {
-    mutant: 'sync datanode/disk/backup-retention.ts withoutLater:',
+    mutant: 'sync datanode/disk/backup-retention.ts keepLater:',
     reason: 'It takes an old copy of all metadata, and a power failure between two renames.',
     test: ['datanode/disk/backup-retention.test.ts', 'durably'],
   },

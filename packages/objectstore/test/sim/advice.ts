@@ -111,6 +111,7 @@ const ADVICE: { readonly [Code in FindingCode]: Advice<Code> } = {
     return true;
   },
   LaterMetadata: moveOut,
+  LaterBackup: moveOut,
   MetadataSetAside: moveOut,
   // The other invariants judge whether the writes that it stands for were excused.
   MetadataDiverged: async (run, fields, machine) =>

@@ -12,7 +12,6 @@ test('later indexes leave the rotation durably before their metadata does (O-30d
   const index = { path: '/b/3', number: 3, kind: 'index', cluster: '' } as const;
   const later = { path: '/a/2', number: 2, kind: 'metadata', cluster: '' } as const;
   const earlier = { path: '/b/1', number: 1, kind: 'index', cluster: '' } as const;
-  retention.laterAmong = async () => [later];
-  assert.deepEqual(await retention.withoutLater([index, later, earlier], 0), [earlier]);
+  await retention.keepLater([index, later, earlier], [later]);
   assert.deepEqual(steps, ['rename /b/3', 'sync /b', 'rename /a/2', 'sync /a']);
 });

@@ -1,6 +1,5 @@
 /** Decides which backups a new one replaces. */
 import { dirname } from 'kontiki/internal';
-import { readBackupHeader } from '../../db/checkpoint.js';
 import { isStoreError, messageOf } from '../../model/errors.js';
 import type { ScmClient } from '../../rpc/api/scm-api.js';
 import type { Environment } from '../environment.js';
@@ -28,14 +27,13 @@ export class BackupRetention {
   }
 
   /**
-   * Takes the backups that have come further than the OM out of the rotation, and returns the
-   * others. The metadata was then put back from an older copy, and only those backups have the
-   * later keys. The block indexes that were backed up after them have those keys' blocks, and are
-   * kept too (spec: O-30d). `backups` begins with the newest.
+   * Takes the `later` backups, which have come further than the OM, out of the rotation. The
+   * metadata was then put back from an older copy, and only those backups have the later keys. The
+   * block indexes that were backed up after them have those keys' blocks, and are kept too (spec:
+   * O-30d). Both lists begin with the newest.
    */
-  async withoutLater(backups: StoredBackup[], appliedIndex: number): Promise<StoredBackup[]> {
+  async keepLater(backups: StoredBackup[], later: StoredBackup[]): Promise<void> {
     const { fs, logger } = this.#deps.environment;
-    const later = await this.laterAmong(backups, appliedIndex);
     const firstNumber = later.at(-1)?.number ?? Number.POSITIVE_INFINITY;
     const indexes = backups.filter(({ kind, number }) => kind === 'index' && number > firstNumber);
     // The indexes go first, because after a crash only the metadata shows that they are later.
@@ -48,23 +46,22 @@ export class BackupRetention {
         'If keys are missing, name it with `restore --from`. Otherwise you may delete it';
       logger.log('error', `${what}. ${next}`);
     }
-    return backups.filter((one) => !later.includes(one) && !indexes.includes(one));
   }
 
-  /** The backups of the metadata that have come further. One readable copy speaks for all. */
-  async laterAmong(backups: StoredBackup[], appliedIndex: number): Promise<StoredBackup[]> {
-    const numbers = new Set<number>();
-    for (const { path, number } of backups.filter(({ kind }) => kind === 'metadata')) {
-      // The scrub reports a header that cannot be read.
-      const header = await readBackupHeader(this.#deps.environment.fs, path).catch(() => undefined);
-      if ((header?.appliedIndex ?? -1) > appliedIndex) numbers.add(number);
-    }
-    return backups.filter(({ kind, number }) => kind === 'metadata' && numbers.has(number));
-  }
-
-  /** Ask once the backup with this number has its name. `earlier` begins with the newest. */
-  async outdated(earlier: readonly StoredBackup[], number: number): Promise<StoredBackup[]> {
-    const kept = [...new Set(earlier.map((one) => one.number))].slice(0, KEPT_BACKUPS - 1);
+  /**
+   * Ask once the backup with this number has its name. `earlier` begins with the newest. The
+   * `uncompared` backups of the metadata stay, each with the next block index (spec: O-30e).
+   */
+  async outdated(
+    earlier: readonly StoredBackup[],
+    number: number,
+    uncompared: readonly StoredBackup[],
+  ): Promise<StoredBackup[]> {
+    const numbers = [...new Set(earlier.map((one) => one.number))];
+    const held = uncompared.map((backup) =>
+      earlier[0]?.kind === 'index' ? numbers.findLast((one) => one > backup.number) : backup.number,
+    );
+    const kept = [...numbers.slice(0, KEPT_BACKUPS - 1), ...held];
     const older = earlier.filter((one) => !kept.includes(one.number));
     return older.length === 0 ? [] : await this.#withoutFrozen(older, number);
   }

@@ -18,6 +18,8 @@ import type {
   OwnDatabase,
 } from '../../rpc/role.js';
 import type { Environment } from '../environment.js';
+import { BackupComparison, type Listing } from './backup-comparison.js';
+import { laterBackupFinding, uncomparedBackupFinding } from './backup-findings.js';
 import {
   backupFolderOf,
   backupNameOf,
@@ -43,6 +45,8 @@ const FIRST_SCRUB_MS = 300_000;
 
 export interface DiskBackupsDependencies {
   readonly environment: Environment;
+  /** The datanode's folder in the metadata. */
+  readonly directory: string;
   readonly disks: Disks;
   readonly clusterId: string;
   readonly scm: ScmClient;
@@ -78,11 +82,13 @@ export class DiskBackups implements BackupStorage {
   readonly #failures = new Map<BackupKind, string>();
   readonly #last = new Map<BackupKind, LastBackup>();
   readonly #retention: BackupRetention;
+  readonly #comparison: BackupComparison;
   readonly #scrubs = new Semaphore(1);
 
   constructor(dependencies: DiskBackupsDependencies) {
     this.#deps = dependencies;
     this.#retention = new BackupRetention(dependencies);
+    this.#comparison = new BackupComparison(dependencies.environment, dependencies.directory);
   }
 
   storeMetadata(request: BackupRequest, bytes: AsyncIterable<Uint8Array>): Promise<void> {
@@ -111,13 +117,27 @@ export class DiskBackups implements BackupStorage {
     };
   }
 
-  async hasLater(appliedIndex: number): Promise<boolean> {
-    const own = (await this.#list()).filter((one) => this.#isOwn(one, 'metadata'));
-    return (await this.#retention.laterAmong(own, appliedIndex)).length > 0;
+  clearOfLater(appliedIndex: number): Promise<boolean> {
+    return this.#order.run(async () => {
+      const { listing } = await this.#listEach();
+      const outcome = await this.#comparison.compare(listing, appliedIndex);
+      const isClear = outcome.later.length + outcome.uncompared.size === 0;
+      if (isClear) await this.#comparison.commit(outcome);
+      return isClear;
+    });
   }
 
   async keepLater(appliedIndex: number): Promise<void> {
-    await this.#order.run(async () => this.#withoutLater(await this.#list(), appliedIndex));
+    await this.#order.run(() => this.#keepLater(appliedIndex));
+  }
+
+  /** Lists the disks each time, since an operator ends these findings by moving files away. */
+  async laterFindings(address: string): Promise<Finding[]> {
+    const later = (await this.#list(LATER)).filter(({ kind }) => kind === 'metadata');
+    return [
+      ...later.map(({ path }) => laterBackupFinding(address, path)),
+      ...(await this.#uncompared()).map(({ path }) => uncomparedBackupFinding(address, path)),
+    ];
   }
 
   /** Scrubs follow the calendar. By uptime, a node that restarts often would never run one. */
@@ -153,9 +173,40 @@ export class DiskBackups implements BackupStorage {
     return listBackups(environment.fs, paths, suffix);
   }
 
-  #withoutLater(all: readonly StoredBackup[], appliedIndex: number): Promise<StoredBackup[]> {
-    const own = all.filter((one) => this.#isOwn(one, one.kind));
-    return this.#retention.withoutLater(own, appliedIndex);
+  /** The backups of this cluster. One disk's error does not hide those of the others. */
+  async #listEach(): Promise<{ listing: Listing; errors: unknown[] }> {
+    const { environment, disks } = this.#deps;
+    const listing = new Map<string, StoredBackup[]>();
+    const errors: unknown[] = [];
+    for (const { id, path } of disks.working) {
+      try {
+        const all = await listBackups(environment.fs, [path]);
+        listing.set(
+          id,
+          all.filter((one) => this.#isOwn(one, one.kind)),
+        );
+      } catch (error) {
+        errors.push(error);
+      }
+    }
+    return { listing, errors };
+  }
+
+  async #uncompared(): Promise<StoredBackup[]> {
+    const { listing, errors } = await this.#listEach();
+    if (errors.length > 0) throw errors[0];
+    return await this.#comparison.uncomparedIn(listing);
+  }
+
+  /** Resolves to the disks that it has compared. Rejects if a working disk cannot be listed. */
+  async #keepLater(appliedIndex: number): Promise<Listing> {
+    const { listing, errors } = await this.#listEach();
+    const outcome = await this.#comparison.compare(listing, appliedIndex);
+    await this.#comparison.commit(outcome);
+    const all = [...listing.values()].flat().sort((a, b) => b.number - a.number);
+    await this.#retention.keepLater(all, outcome.later);
+    if (errors.length > 0) throw errors[0];
+    return listing;
   }
 
   #isOwn({ kind, cluster }: StoredBackup, wanted: BackupKind): boolean {
@@ -223,16 +274,19 @@ export class DiskBackups implements BackupStorage {
     const { header, own = [] } = request;
     const level = levelOf(index);
     await index.flush();
-    const all = await this.#list();
     const state: unknown[] = [JSON.stringify({ ...header, createdMs: 0 })];
     for (const database of own) state.push(await database.settle());
     const { appliedIndex } = own[0] ?? {};
-    const found = appliedIndex === undefined ? all : await this.#withoutLater(all, appliedIndex);
-    const earlier = found.filter((one) => this.#isOwn(one, kind));
+    const compared = appliedIndex === undefined ? undefined : await this.#keepLater(appliedIndex);
+    const all = await this.#list();
+    // A disk that has returned since the comparison must neither get a backup nor lose one.
+    const usable = disks.lasting.filter(({ id }) => compared?.has(id) ?? true);
+    const earlier = all.filter((one) => this.#isOwn(one, kind));
+    const uncompared = await this.#uncompared();
     // A disk with the last backup needs only the changes. The next best has no live metadata.
     const preferenceFor = (disk: Disk): number =>
       backupsOn(disk, earlier)[0]?.number ?? (hasMetadata?.(disk.path) ? -1 : 0);
-    const targets = chooseTargets(disks.lasting, this.#deps.parity(), preferenceFor);
+    const targets = chooseTargets(usable, this.#deps.parity(), preferenceFor);
     if (targets.length === 0) throw new Error('no disk works');
 
     const last = this.#last.get(kind);
@@ -273,7 +327,8 @@ export class DiskBackups implements BackupStorage {
       return writeCheckpoint(target, { ...header, ...content, appliedIndex }, sources);
     };
     this.#last.delete(kind);
-    await this.#replace(targets, name, fill, () => this.#retention.outdated(earlier, number));
+    const findOutdated = () => this.#retention.outdated(earlier, number, uncompared);
+    await this.#replace(targets, name, fill, findOutdated);
     this.#last.set(kind, { name, state, instances, currentMs: header.createdMs });
   }
 

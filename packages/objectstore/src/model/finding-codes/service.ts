@@ -201,6 +201,15 @@ export const SERVICE_FINDINGS = {
     remedy: 'Restore from the later backup, or move that folder out of the store.',
     guides: ['lost-metadata'],
   },
+  LaterBackup: {
+    severity: 'error',
+    fields: ['node', 'path'],
+    meaning: 'A backup has come further than the metadata, or is unreadable and may have done so.',
+    remedy:
+      'If keys are missing, name that backup with `restore --from`. Otherwise, or after that ' +
+      'restore, move it out of the store. Until it is gone, `fsck --repair` is refused.',
+    guides: ['backups'],
+  },
   MasterKeyUnused: {
     severity: 'warning',
     fields: ['node', 'masterKeyIds'],

@@ -59,7 +59,7 @@ export async function keepLaterBackups(
   context: Member & Pick<BackupContext, 'backups'>,
 ): Promise<void> {
   const { backups, node } = context;
-  if (!(await backups.hasLater(await appliedAt(context, 'om', node.address)))) return;
+  if (await backups.clearOfLater(await appliedAt(context, 'om', node.address))) return;
   // In a cluster, the other members may have the entries that this one lacks.
   await backups.keepLater(await catchUp(context, 'om'));
 }

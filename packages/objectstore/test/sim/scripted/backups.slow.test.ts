@@ -1,5 +1,6 @@
 /** A store comes back from its backups or from one member (`docs/objectstore/runbook.md`). */
 import assert from 'node:assert/strict';
+import { restoredRows } from '../invariants/restored-rows.js';
 import { HOME } from '../world/machine.js';
 import { DISK } from './node.js';
 import { BUCKET } from './objects.js';
@@ -147,5 +148,30 @@ scripted(
     await cluster.untilNoProblem(3);
     survivor.kill();
     await objects.verify(third.store);
+  },
+);
+
+scripted(
+  'a backup from before a freeze outlasts three rounds, and brings deleted keys back (O-97a)',
+  // That invariant expects the rows of the newest backup, and the script goes back to another.
+  {
+    nodes: 1,
+    options: { om: { settings: { deletionGraceMs: 900_000 } } },
+    without: [restoredRows],
+  },
+  async (cluster, node) => {
+    const { admin } = (await node.start()).client;
+    await cluster.objects.fill('key', 6);
+    await admin.backUpToDisks();
+    const name = node.files.list(`${DISK}/backups`).findLast((one) => one.includes('metadata'));
+    const sinceMs = cluster.run.nowMs;
+    for (const key of cluster.objects.bodies.keys()) await cluster.store.delete(BUCKET, key);
+    await admin.freeze();
+    for (let round = 0; round < 3; round++) await admin.backUpToDisks();
+    await node.stop();
+    cluster.run.tolerance.undoSince(sinceMs);
+    await node.restore({ from: `${DISK}/backups/${name}` });
+    await node.start();
+    await cluster.objects.verify();
   },
 );
