@@ -104,6 +104,8 @@ const OTHERS = [
   'old backup removed',
   'damaged database rebuilt',
   'damaged store restored',
+  'bad sector in a container',
+  'bad sector in the record of a drive',
   'checkpoint stored',
   'backup of a former cluster removed',
   'restore interrupted',

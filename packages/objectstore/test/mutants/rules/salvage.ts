@@ -39,17 +39,30 @@ const TESTED: readonly (readonly [Row, NamedTest])[] = [
     [OF_NODES, 'from their trailers'],
   ],
   [
-    ['salvage: a broken log overwrites another', 'mirror/reconcile.ts', 'canStart === 1', 'true'],
+    ['salvage: a broken log overwrites another', 'mirror/reconcile.ts', '!isIntact(rank)', 'false'],
     [OF_NODES, 'takes each entry'],
   ],
   [
     [
       'salvage: a later backup is replaced',
-      'datanode/disk/backup-retention.ts',
-      '(header?.appliedIndex ?? -1) > appliedIndex',
+      'datanode/disk/backup-comparison.ts',
+      '(header.appliedIndex ?? -1) > bound',
       'false',
     ],
     ['../test/sim/scripted/checkpoints.slow.test.ts', 'has come further'],
+  ],
+  [
+    [
+      'salvage: an unreadable backup is replaced',
+      'datanode/disk/backup-comparison.ts',
+      'verdict !== false && copy.isAwaited',
+      'false',
+    ],
+    ['../test/sim/scripted/later-backups.slow.test.ts', 'once it can be read'],
+  ],
+  [
+    ['salvage: a damaged log is not kept', 'mirror/trees.ts', 'plan.kept ?? []', '[]'],
+    ['mirror/reconcile.io.test.ts', 'is kept aside'],
   ],
 ];
 
@@ -63,6 +76,12 @@ export const SALVAGE_ROWS: readonly Row[] = [
   ['sectors: no other source is asked', COMBINATION, 'isDamaged ? more : []', '[]'],
   ['sectors: a gap hides no version', 'db/salvage/layers.ts', 'gapRank === Infinity', 'true'],
   ['sectors: any version passes for the last', COMBINATION, 'witnessOf(record) === wanted', 'true'],
+  [
+    'sectors: a pack is read whole or not at all',
+    'datanode/start/index-restore.ts',
+    'files.readAll(paths.get(basename(path)) as string)',
+    'files.fs.readFile(paths.get(basename(path)) as string).then((one) => Buffer.from(one))',
+  ],
   ...TESTED.map(([row]) => row),
 ];
 

@@ -1,6 +1,7 @@
 /**
  * Sectors go bad in the metadata of a single node and in its backups, often in every copy of one
  * database. Each is chosen so that every row stays readable somewhere, so nothing is excused.
+ * The other files of one drive are hit too; see `drive-sectors.ts`.
  */
 import type { SimInode } from 'kontiki/internal/simulator';
 import { FLUSHES } from '#src/db/flushes.js';
@@ -22,6 +23,7 @@ import { command } from '../workload/client.js';
 import { SECTOR_BYTES, spoilSector, withBadSector } from '../world/bad-sectors.js';
 import { currentPlaces } from '../world/places.js';
 import type { Volume } from '../world/volume.js';
+import { spareDrive, spoilPacksAndManifests, spoilRecord } from './drive-sectors.js';
 import { anyEnd, type Fault, type FaultContext, mishandling } from './fault.js';
 
 const READY_WITHIN_MS = 20_000;
@@ -178,9 +180,6 @@ async function spoilSectors(context: FaultContext): Promise<void> {
     machine.hold();
     await anyEnd(random)(machine);
     await run.until(() => machine.hosts.size === 0, READY_WITHIN_MS);
-    const damage = new Damage(context);
-    for (const name of NAMES) if (random.chance(60)) damage.hitEachCopy(name);
-    for (let left = random.below(8); left > 0; left--) damage.hitAnyFile();
     const starts = async (): Promise<boolean> => {
       machine.release();
       machine.hold();
@@ -188,6 +187,21 @@ async function spoilSectors(context: FaultContext): Promise<void> {
       if (!machine.isReady) machine.kill();
       return machine.isReady;
     };
+    const drive = spareDrive(context);
+    if (drive !== undefined) spoilPacksAndManifests(context, drive);
+    const repairDrive = drive && random.chance(30) ? spoilRecord(context, drive) : undefined;
+    if (repairDrive !== undefined) {
+      if (!(await starts())) {
+        const why = messageOf(machine.lastFailure);
+        run.fail('readable rows', `one bad sector keeps ${machine.host} from starting: ${why}`);
+      }
+      await run.during(durationMs);
+      repairDrive();
+      return machine.release();
+    }
+    const damage = new Damage(context);
+    for (const name of NAMES) if (random.chance(60)) damage.hitEachCopy(name);
+    for (let left = random.below(8); left > 0; left--) damage.hitAnyFile();
     if (random.chance(40) || !(await starts())) {
       await restore(context);
       if (!(await starts())) {

@@ -27,6 +27,11 @@ export function spoilSector(file: SimInode, at: number, givesErrors: boolean): v
   if (givesErrors) failing.set(file, (failing.get(file) ?? new Set<number>()).add(at));
 }
 
+/** The sectors that failed read as zeros from now on. */
+export function remapSectors(file: SimInode): void {
+  failing.delete(file);
+}
+
 const failingIn = (file: SimInode, start: number, length: number): number[] =>
   [...(failing.get(file) ?? [])].filter(
     (at) => at < Math.min(file.sizeBytes, start + length) && at + SECTOR_BYTES > start,

@@ -110,7 +110,8 @@ function fileSystemOf(run: Run, machine: Machine, view: View): StoreFileSystem {
         if (!path.includes('/containers/')) return openSectors(fs, volume, path, flags);
         if (flags.startsWith('w') && !flags.includes('x'))
           shortens(run, { machine, volume, path }, 0);
-        return fs.open(path, flags).then((file) => watched(run, file, { machine, volume, path }));
+        const opening = openSectors(fs, volume, path, flags);
+        return opening.then((file) => watched(run, file, { machine, volume, path }));
       }),
     rename: (from, to) =>
       at(from, (fs, path, volume) => {
