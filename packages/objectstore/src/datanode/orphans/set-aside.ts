@@ -1,6 +1,6 @@
 /**
  * The folder `set-aside` of a disk takes the orphans that lay in the folder of a container when
- * that was cleaned up, moved or deleted. Only `Orphans` changes it.
+ * that was cleaned up, moved or deleted. Only `Orphans` calls this.
  */
 
 import { makeDirectory, namesIn } from '../../common/files.js';
@@ -8,9 +8,9 @@ import { StoreError } from '../../model/errors.js';
 import type { Disk } from '../disk/disk.js';
 import type { Environment } from '../environment.js';
 import type { Container } from '../storage/container.js';
-import { OWN_FILE } from '../storage/rows.js';
+import { OWN_FILE, SET_ASIDE } from '../storage/rows.js';
 
-export const setAsideDirectoryOf = (disk: Pick<Disk, 'path'>): string => `${disk.path}/set-aside`;
+export const setAsideDirectoryOf = (disk: Disk): string => `${disk.path}/${SET_ASIDE}`;
 
 /** Whether the store cannot have written a file of this name into a container's folder. */
 export const isStray = (name: string): boolean =>

@@ -17,7 +17,6 @@ import { readDiskIdentity } from '../disk/disk-identity.js';
 import type { Environment } from '../environment.js';
 import { raiseLevel } from '../level.js';
 import { findRecords } from '../orphans/search.js';
-import { setAsideDirectoryOf } from '../orphans/set-aside.js';
 import { heldRowsOf, replaceBlock } from '../storage/block-rows.js';
 import { type Manifest, TRAILER_VERSION } from '../storage/manifest.js';
 import {
@@ -36,6 +35,7 @@ import {
   originOf,
   PACKS,
   PIPELINES,
+  SET_ASIDE,
   TOMBSTONE,
 } from '../storage/rows.js';
 import { TRAILER_LEVEL } from '../storage/trailers.js';
@@ -95,15 +95,9 @@ export async function reconcileIndex(restore: IndexRestore): Promise<Reconciled>
     const candidates = isReplica ? [row.diskId, ...disks.keys()] : [];
     const home = candidates.find((diskId) => folders.get(diskId)?.has(`${id}`));
     if (home !== undefined) {
-      const disk = { path: disks.get(home) as string };
-      const [directory, aside] = [`${disk.path}/containers`, setAsideDirectoryOf(disk)];
-      await reconcile(
-        reading,
-        id,
-        { ...row, diskId: home },
-        `${directory}/${id}`,
-        `${aside}/${id}`,
-      );
+      const disk = disks.get(home);
+      const [directory, aside] = [`${disk}/containers/${id}`, `${disk}/${SET_ASIDE}/${id}`];
+      await reconcile(reading, id, { ...row, diskId: home }, directory, aside);
     } else if (isReplica && !folders.has(row.diskId)) {
       const path = known.get(row.diskId) ?? row.diskId;
       if (row.isWrittenOff !== true && !disks.has(row.diskId)) missing.set(path, errors.get(path));

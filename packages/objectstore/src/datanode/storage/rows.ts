@@ -17,6 +17,9 @@ export const MANIFEST = 'manifest';
 /** The names of the files that hold blocks. */
 export const OWN_FILE = /^\d+\.(block|pack)$/;
 
+/** The folder of a disk with the orphans that lay in the folders of containers. */
+export const SET_ASIDE = 'set-aside';
+
 /** The random id that ties disks to this index, under the empty key. */
 export const INDEX_ID = residentTable<string>('i');
 
