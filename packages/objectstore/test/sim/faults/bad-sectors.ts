@@ -200,9 +200,13 @@ async function spoilSectors(context: FaultContext): Promise<void> {
       return machine.release();
     }
     const damage = new Damage(context);
-    for (const name of NAMES) if (random.chance(60)) damage.hitEachCopy(name);
+    // Only a restore that rebuilds the block index reads the packs.
+    const isAimed = drive !== undefined && random.chance(60);
+    for (const name of NAMES) {
+      if ((isAimed && name === 'datanode') || random.chance(60)) damage.hitEachCopy(name);
+    }
     for (let left = random.below(8); left > 0; left--) damage.hitAnyFile();
-    if (random.chance(40) || !(await starts())) {
+    if (isAimed || random.chance(40) || !(await starts())) {
       await restore(context);
       if (!(await starts())) {
         const why = messageOf(machine.lastFailure);

@@ -36,7 +36,7 @@ export function spoilPacksAndManifests(context: FaultContext, volume: Volume): v
   const { run, random } = context;
   for (const kind of [/\.pack$/, /\/manifest$/]) {
     const files = volume.blockFiles.filter(([path, file]) => kind.test(path) && file.sizeBytes > 0);
-    for (let left = files.length > 0 ? 1 + random.below(3) : 0; left > 0; left--) {
+    for (let left = files.length > 0 ? 1 + random.below(6) : 0; left > 0; left--) {
       spoil(context, volume, ...pick(random, files));
       run.reach('bad sector in a container');
     }
