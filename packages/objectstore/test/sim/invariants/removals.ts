@@ -196,6 +196,15 @@ function reliesOnRottenTwin(block: Block, machine: Machine, nowMs: number): bool
   return true;
 }
 
+/**
+ * For a file that was rightly removed before, and that a power failure has brought back. If a bit
+ * has flipped in its successor since, and the machine cannot know that, the file may go again.
+ */
+function hasUnnoticedRot(block: Block, id: number, machine: Machine): boolean {
+  const row = durableRow(machine, ['datanode', CONTAINERS], numberKey(id));
+  return block.rottenOn.has(machine) && row?.isCorrupt !== true;
+}
+
 interface Removed {
   readonly block: Block;
   /** Of the block's container, or of one of its shards. */
@@ -257,6 +266,8 @@ export function removals(run: Run): Observer {
    * When each machine sent the heartbeat that was first answered with the deletion of a container.
    */
   const orderedAtMs = new Map<string, number>();
+  /** The files with each block that were removed before. */
+  const removed = new WeakMap<Block, Set<string>>();
   const { watch, isIndexed } = replicaWatch();
   const check = (removal: Removal, remaining: Uint8Array): void => {
     const { machine, volume, path, file } = removal;
@@ -266,6 +277,13 @@ export function removals(run: Run): Observer {
       const part = partIn(block, Number(id));
       if (part === undefined || !holds(name, file.content, part)) continue;
       if (holds(name, remaining, part)) continue;
+      const files = removed.get(block) ?? new Set();
+      const isRepeated = files.has(volume.name + path);
+      removed.set(block, files.add(volume.name + path));
+      if (isRepeated && hasUnnoticedRot(block, Number(id), machine)) {
+        run.tolerance.review([block], (copy) => copy.file === file);
+        continue;
+      }
       const isKnown = isIndexed(removal, Number(id), block);
       const decidedMs = orderedAtMs.get(`${machine.host} ${id}`) ?? run.nowMs;
       checkRemoval(run, removal, { block, id: Number(id), isKnown, decidedMs });
