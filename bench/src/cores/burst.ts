@@ -1,7 +1,8 @@
 /** How soon the threads start under a burst of large entries, and what is given back after it. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { eventually, readProcessUsage } from 'kontiki/testing';
+import { eventually } from 'kontiki/testing';
 import { threadSecondsOf } from '../compare/server-usage.js';
+import { type Footprint, footprintOf } from '../footprint.js';
 import type { SettingsPart } from '../settings/part.js';
 import { figure, printTable } from '../store/markdown.js';
 import { prepareLibrary } from './library.js';
@@ -11,17 +12,6 @@ const WARM_SECONDS = 30;
 const LOAD_SECONDS = 45;
 const CALM_SECONDS = 300;
 const SAMPLE_MS = 250;
-
-interface Footprint {
-  readonly threads: number;
-  readonly megabytes: number;
-}
-
-function footprintOf(pid: number): Footprint {
-  const memoryBytes = readProcessUsage(pid)?.memoryBytes;
-  if (memoryBytes === undefined) throw new Error(`cannot read /proc/${pid}: the server has exited`);
-  return { threads: threadSecondsOf(pid).size, megabytes: memoryBytes / 1e6 };
-}
 
 /** Runs `action`, and returns for each server the seconds after which it had its most threads. */
 async function secondsToMostThreads(pids: readonly number[], action: () => Promise<unknown>) {

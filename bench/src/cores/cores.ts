@@ -2,6 +2,7 @@
 import type { SettingsPart } from '../settings/part.js';
 import { helpOf, runParts } from '../settings/settings.js';
 import { burst } from './burst.js';
+import { catchUp } from './catch-up.js';
 import { connections, library } from './library.js';
 import { requireSlowCores } from './slow-cores.js';
 import { store } from './store.js';
@@ -11,6 +12,7 @@ const PARTS: Readonly<Record<string, SettingsPart>> = {
   library,
   connections,
   burst,
+  'catch-up': catchUp,
   store,
   dfsio,
   compose,

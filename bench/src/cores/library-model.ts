@@ -25,7 +25,7 @@ export interface Variant {
 export type ModelFigures = PhaseFigures & ModelUsage;
 
 /** A system whose servers believe that they have the cores of the model. */
-function onManyCores(system: System): System {
+export function onManyCores(system: System): System {
   return {
     ...system,
     server: (layout, peer) => {

@@ -1,12 +1,11 @@
 /** Threads and memory of a leader before and after a restarted follower has caught up. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readProcessUsage } from 'kontiki/testing';
 import { buildSystem } from '../compare/build.js';
 import { Cluster } from '../compare/cluster.js';
-import { threadSecondsOf } from '../compare/server-usage.js';
 import type { System } from '../compare/system.js';
 import { SYSTEMS } from '../compare/systems.js';
 import { requireDisk } from '../disk.js';
+import { type Footprint, footprintOf } from '../footprint.js';
 import { figure, printTable } from '../store/markdown.js';
 import type { SettingsOptions } from './options.js';
 import type { SettingsPart } from './part.js';
@@ -18,17 +17,6 @@ const FOLLOWER = 2;
 const WRITES = 150;
 /** A server's memory follows its load with a delay. */
 const SETTLE_MS = 500;
-
-interface Footprint {
-  readonly threads: number;
-  readonly megabytes: number;
-}
-
-function footprintOf(pid = -1): Footprint {
-  const memoryBytes = readProcessUsage(pid)?.memoryBytes;
-  if (memoryBytes === undefined) throw new Error(`cannot read /proc/${pid}: the server has exited`);
-  return { threads: threadSecondsOf(pid).size, megabytes: memoryBytes / 1e6 };
-}
 
 /** The cells of the leader and the follower, each before and after. */
 function measure(system: System, size: number, options: SettingsOptions): Promise<string[]> {
