@@ -14,7 +14,8 @@ of \`RaftServer.create\` (as text, or as numbers of milliseconds and bytes) or a
 ([Java properties or Hadoop XML](configuration-files.md)). \`kontiki config\` prints every setting
 with its value, source and description.
 
-An unknown setting causes a warning that suggests the closest known name. An invalid value is
+An unknown setting causes a warning that suggests the closest known name. A program sees that
+warning only if it passes a [logger](state-machines.md#logging). An invalid value is
 rejected with \`KONTIKI_CONFIG_INVALID\`.
 
 ## Value syntax

@@ -252,6 +252,18 @@ test('warns once about unknown or unused settings, across all copies', () => {
   assert.deepEqual(copy.takeWarnings(), ['unknown key raft.x']);
 });
 
+test('refuses the console as a logger, and names what to use', () => {
+  assert.throws(() => RaftProperties.from({}, { logger: console }), /createConsoleLogger/);
+});
+
+test('logs no number for a setting that follows the load until it is set', () => {
+  const key = 'raft.grpc.server.worker-group.size';
+  const lines: string[] = [];
+  const logger: Logger = { isEnabled: () => true, log: (_level, line) => void lines.push(line) };
+  new RaftProperties({ logger }).get(key);
+  assert.deepEqual(lines, [`${key} = not set, follows the load (default)`]);
+});
+
 test('logs a value once and again when it changed (spec: config 6)', () => {
   const lines: string[] = [];
   const logger: Logger = {

@@ -39,6 +39,14 @@ export interface PropertiesContext {
 
 const OWN_PREFIX = /^(raft|kontiki)\./;
 const BOOLEAN = /^(true|t|false|f)$/i;
+/** Writing the default of one of these into a configuration changes what it does. */
+const FOLLOWS_LOAD = new Set([
+  'raft.grpc.client.worker-group.size',
+  'raft.grpc.server.worker-group.size',
+  'raft.grpc.server.log.appender.connections',
+  'raft.grpc.flow.control.window',
+  'raft.netty.dataStream.server.worker-group.size',
+]);
 const CLIENT_KEY = /^raft\.(client|netty\.client|netty\.dataStream\.client)\./;
 
 /** Ratis silently uses the default for an invalid boolean, so `yes` can mean false. */
@@ -76,6 +84,10 @@ export class RaftProperties {
   constructor(context: PropertiesContext = {}) {
     this.#lookups = context.lookups ?? NO_LOOKUPS;
     this.#logger = context.logger ?? NULL_LOGGER;
+    if (typeof this.#logger.isEnabled !== 'function') {
+      const what = 'option "logger" needs the methods isEnabled and log';
+      throw new InvalidArgumentError(`${what}. Use createConsoleLogger() for the console`);
+    }
   }
 
   /** Creates properties from options. Throws ConfigurationError at the first invalid value. */
@@ -258,7 +270,8 @@ export class RaftProperties {
       this.#logOnce(key, `${value} (fallback to ${fallback.key})`);
       return { value: value as KeyValue<K>, source: 'fallback', fallbackKey: fallback.key };
     }
-    this.#logOnce(key, `${defaultText ?? 'none'} (default)`);
+    const shown = FOLLOWS_LOAD.has(key) ? 'not set, follows the load' : (defaultText ?? 'none');
+    this.#logOnce(key, `${shown} (default)`);
     // Only optional settings lack both fallback and default, and their type includes undefined.
     const value = defaultText === undefined ? undefined : parse(defaultText, key);
     return { value: value as KeyValue<K>, source: 'default' };

@@ -6,7 +6,9 @@ const MIN_LONG = -(2n ** 63n);
 
 function parseWhole(digits: string, text: string): bigint {
   const trimmed = digits.trim().replaceAll('_', '');
-  if (!/^[+-]?\d+$/.test(trimmed)) throw new InvalidArgumentError(`"${text}" is not a size`);
+  if (!/^[+-]?\d+$/.test(trimmed)) {
+    throw new InvalidArgumentError(`"${text}" is not a size: give a whole number, as in 1536KB`);
+  }
   return BigInt(trimmed.startsWith('+') ? trimmed.slice(1) : trimmed);
 }
 

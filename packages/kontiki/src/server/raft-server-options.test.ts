@@ -13,3 +13,7 @@ test('one state machine serves one group', () => {
   assert.equal(registry(GROUP), stateMachine);
   assert.equal(registry(OTHER), undefined);
 });
+
+test('a function in place of a state machine is refused with the option that takes one', () => {
+  assert.throws(() => registryOf({ id: 'n0', stateMachine: () => ({}) }), /stateMachineRegistry/);
+});

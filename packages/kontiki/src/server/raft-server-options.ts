@@ -125,6 +125,10 @@ export function registryOf(options: RaftServerOptions): StateMachineRegistry {
     throw new InvalidArgumentError('give either stateMachine or stateMachineRegistry');
   }
   if (stateMachineRegistry !== undefined) return stateMachineRegistry;
+  if (typeof stateMachine === 'function' && !('initialize' in stateMachine)) {
+    const next = 'Pass a function as stateMachineRegistry';
+    throw new InvalidArgumentError(`stateMachine takes an instance, not a function. ${next}`);
+  }
   let first: RaftGroupId | undefined;
   return (groupId) => {
     first ??= groupId;
