@@ -1,9 +1,12 @@
 import type { Logger } from 'kontiki';
 import type { SimProcess } from 'kontiki/internal/simulator';
 import { logEventOf } from '#src/common/log-events.js';
+import type { Database } from '#src/db/database.js';
 import { simulatedEngine } from '#src/db/engine/simulated-engine.test-support.js';
 import type { InstanceEngine, StoredRows } from '#src/db/engine/types.js';
 import type { CommandResult } from '#src/db/executor.js';
+import { APPLIED } from '#src/db/positions.js';
+import { DatabaseError } from '#src/db/records.js';
 import type { CommandObserver } from '#src/db/state-machine.js';
 import type { Platform } from '#src/node/platform.js';
 import { type ServiceGroup, type StoreRuntime, transportOf } from '#src/rpc/transport.js';
@@ -127,10 +130,21 @@ function engineOf(run: Run, machine: Machine, process: SimProcess): InstanceEngi
   };
 }
 
+/** No observer can read such a database, and it applies no command. */
+function hasFailed(database: Database): boolean {
+  try {
+    database.get(APPLIED, '');
+    return false;
+  } catch (error) {
+    if (error instanceof DatabaseError) return true;
+    throw error;
+  }
+}
+
 function commandObserverOf(run: Run, machine: Machine): CommandObserver {
   return (service, entry, database) => {
     const waiting: ((outcome: CommandResult) => void)[] = [];
-    for (const [command, outcomeIn] of commandsOf(entry)) {
+    for (const [command, outcomeIn] of hasFailed(database) ? [] : commandsOf(entry)) {
       run.emit((observer) => {
         const tell = observer.onCommand?.(machine, service, command, database);
         if (tell !== undefined) waiting.push((outcome) => tell(outcomeIn(outcome)));
