@@ -2,8 +2,8 @@
  * Brings the backup of a block index in line with the disks as they are now. It changes no file on
  * them. Since the backup, compaction may have moved small blocks to other packs, a container may
  * have moved to another disk, and blocks and containers may have been deleted. Blocks that were
- * written since have no row. Unless `lost-rows.ts` finds one, the datanode sets their files aside
- * (spec: O-13).
+ * written since have no row. Unless `lost-rows.ts` or the log of a pipeline has one, the datanode
+ * sets their files aside (spec: O-13).
  */
 import type { VirtualFileSystem } from 'kontiki';
 import { basename } from 'kontiki/internal';
@@ -48,6 +48,8 @@ export interface IndexRestore {
   readonly disks: readonly string[];
   /** Given if no other node can supply the blocks that the index does not know. */
   readonly lost?: LostRows | undefined;
+  /** Gives the new index the log of a pipeline, or resolves to false. */
+  keepLog?: ((pipelineId: string) => Promise<boolean>) | undefined;
   onProgress(done: number, total: number): void;
 }
 
@@ -72,8 +74,7 @@ export async function reconcileIndex(restore: IndexRestore): Promise<Reconciled>
   const reading = { index, files: new DamagedFiles(fs) };
   const { disks, errors } = await findDisks(restore);
   const known = new Map(await index.all(DISKS));
-  // The logs of the pipelines were lost with the directory.
-  for (const rows of [PIPELINES, APPLIED] as Table<unknown>[]) await clear(index, rows);
+  const logged = await keepPipelines(restore);
   index.write((tx) => {
     for (const id of [...known.keys(), ...disks.keys()]) tx.put(MARKS, id, [UNKNOWN_MARK]);
     for (const [id, path] of disks) tx.put(DISKS, id, path);
@@ -89,9 +90,10 @@ export async function reconcileIndex(restore: IndexRestore): Promise<Reconciled>
   for (const [done, [key, stored]] of containers.entries()) {
     restore.onProgress(done, containers.length);
     const id = numberOfKey(key);
-    const state = stored.state === 'open' ? 'sealed' : stored.state;
+    const hasLog = logged.has(stored.pipelineId ?? '');
+    const state = stored.state === 'open' && !hasLog ? 'sealed' : stored.state;
     const row: ContainerRow = { ...stored, state, logEnd: undefined, recoverFrom: undefined };
-    const isReplica = state === 'sealed' || state === 'closed';
+    const isReplica = state === 'open' || state === 'sealed' || state === 'closed';
     const candidates = isReplica ? [row.diskId, ...disks.keys()] : [];
     const home = candidates.find((diskId) => folders.get(diskId)?.has(`${id}`));
     if (home !== undefined) {
@@ -109,6 +111,26 @@ export async function reconcileIndex(restore: IndexRestore): Promise<Reconciled>
     await index.capacity();
   }
   return { missing, damaged: reading.files.problems };
+}
+
+/**
+ * Drops the pipelines, apart from those of one member whose logs are left. Such a log is the only
+ * record of the blocks after the index's state, so the next startup applies it (spec: O-137e).
+ */
+async function keepPipelines({ index, keepLog }: IndexRestore): Promise<Set<string>> {
+  const kept = new Set<string>();
+  for (const [id, row] of await index.all(PIPELINES)) {
+    const isKept = row.members.length === 1 && (await keepLog?.(id)) === true;
+    if (isKept) kept.add(id);
+    const { closingWith = [] } = row;
+    index.write((tx) =>
+      isKept ? tx.put(PIPELINES, id, { ...row, closingWith }) : tx.delete(PIPELINES, id),
+    );
+  }
+  for (const [id] of await index.all(APPLIED)) {
+    if (!kept.has(id)) index.write((tx) => tx.delete(APPLIED, id));
+  }
+  return kept;
 }
 
 /** The paths of this index's disks, by their ids, and the errors at the paths that nobody named. */

@@ -20,12 +20,12 @@ const SHORT_LOG = {
   'raft.server.log.segment.size.max': '4KB',
 };
 
-/** A node with a code on three disks. */
-async function setUp(raft: object = SHORT_LOG) {
+/** A node with a code on three disks, or with one disk. */
+async function setUp(raft: object = SHORT_LOG, isCoded = true) {
   const om = { settings: { ...QUICK.om.settings, backupIntervalMs: 0 }, raft };
-  const cluster = await inProcessCluster(1, { om, redundancy: 'rs-2-1' });
+  const cluster = await inProcessCluster(1, { om, ...(isCoded && { redundancy: 'rs-2-1' }) });
   const directory = cluster.directoryOf(0);
-  const disks = ['a', 'b', 'c'].map((name) => `${directory}-${name}`);
+  const disks = (isCoded ? ['a', 'b', 'c'] : ['a']).map((name) => `${directory}-${name}`);
   const bodies = new Map<string, Buffer>();
   const client = () => cluster.nodes[0].client;
   const start = (named = disks) => cluster.start(0, { disks: named });
@@ -163,6 +163,23 @@ test('restore rebuilds the rows of later pieces from their trailers (O-137b)', a
     await node.start();
     assert.deepEqual(await node.lost(), []);
   }
+});
+
+test('restore takes the blocks after a backup from the log of their pipeline (O-137e)', async () => {
+  await using node = await setUp(SHORT_LOG, false);
+  await node.fill('early', 5);
+  await node.client().admin.backUpToDisks();
+  await node.fill('small', 10);
+  await node.fill('large', 2, 3_000_000);
+  await node.client().delete('data', 'small0');
+  node.bodies.delete('small0');
+  await node.stop();
+  node.remove('datanode/index');
+  assert.equal((await node.restore()).action, 'keep-cluster');
+  const { client } = await node.start();
+  assert.deepEqual(await node.lost(), []);
+  await client.put('data', 'later', 'text');
+  assert.deepEqual((await client.admin.fsck()).problems, []);
 });
 
 test('restore applies the entries of a log that follow a bad sector in older ones', async () => {

@@ -8,6 +8,7 @@ import type { Platform } from '../platform.js';
 import type { ServiceName } from '../startup/membership.js';
 import type { NodeDirectory } from '../startup/node-file.js';
 import { withPages } from './backup-reading.js';
+import { copyPipelineLog } from './pipeline-logs.js';
 import type { ReadableLog } from './readable-log.js';
 import type { CombinedDatabase } from './restore-plan.js';
 import { isExact, type Salvaged } from './salvage.js';
@@ -66,15 +67,17 @@ export class Staging {
   }
 
   /**
-   * Builds a block index that is in no pipeline, and agrees with the files on the disks. With the
-   * folder of an `scm`, it also gets the blocks that its origin lacks, as far as the disks describe
-   * them.
+   * Builds a block index that is in no running pipeline, and agrees with the files on the disks.
+   * With the folder of an `scm`, it also gets the blocks that its origin lacks, as far as the disks
+   * and the logs of its pipelines describe them.
    */
   async addIndex(origin: Origin, disks: StoreDisks, scm?: string): Promise<void> {
     const { platform, signal, onProgress, warn } = this.#deps;
     const lost = scm === undefined ? undefined : await this.#lostRowsOf(origin, scm);
     if (isSalvaged(origin)) this.combined.push(describeSalvaged('datanode', origin));
-    const path = `${await this.#createFolder('datanode')}/index`;
+    const staged = await this.#createFolder('datanode');
+    const path = `${staged}/index`;
+    const logs = { fs: platform.fileSystem, directory: this.#deps.directory.path, staged, warn };
     await this.#read(origin, 'datanode', (pages) => createFrom(platform, path, pages));
     const index = await openDatabase(platform, path, INDEX_FORMAT);
     const id = index.get(INDEX_ID, '') ?? disks.owner?.indexId;
@@ -84,6 +87,7 @@ export class Staging {
       fs: platform.fileSystem,
       disks: disks.paths,
       lost,
+      keepLog: scm === undefined ? undefined : (id) => copyPipelineLog(logs, id),
       onProgress(done, total) {
         signal.throwIfAborted();
         onProgress(`Compared ${done} of ${total} containers with the disks`);
