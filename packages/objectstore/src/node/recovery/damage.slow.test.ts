@@ -165,7 +165,7 @@ test('restore rebuilds the rows of later pieces from their trailers (O-137b)', a
   }
 });
 
-test('restore takes the blocks after a backup from the log of their pipeline (O-137e)', async () => {
+test('restore takes the later blocks from the log of their pipeline (O-137e)', async () => {
   await using node = await setUp(SHORT_LOG, false);
   await node.fill('early', 5);
   await node.client().admin.backUpToDisks();

@@ -39,6 +39,8 @@ export function protectedWrites(run: Run): Observer {
   };
   return {
     onTick: noteFaults,
+    // A drive may be missing for one short run of the node, between two ticks.
+    onOpen: noteFaults,
     onRestore: forget,
     onRestoreCommand: forget,
     onCall(_from, { service, method, args, requestId }, reply) {
