@@ -41,7 +41,8 @@ export interface MajorityStreamDependencies {
   /** Rejects when the writer closes, since a local disk may hang. */
   untilClosed<Result>(work: Promise<Result>): Promise<Result>;
   isClosed(): boolean;
-  onProgress(): void;
+  /** `isByLeader` is true if the leader has taken bytes of this block. */
+  onProgress(isByLeader: boolean): void;
   /** Sends the PutBlock. */
   commit(chunks: Chunk[]): Promise<BlockRef>;
 }
@@ -129,7 +130,7 @@ export class MajorityStream {
   }
 
   #start(nowMs: number): { written: Promise<LocalStream> | undefined } | undefined {
-    const { pipeline, groupId, client, local, routes, runtime, isBusy, onProgress } = this.#deps;
+    const { pipeline, groupId, client, local, routes, runtime, isBusy } = this.#deps;
     const { id, length = Number.POSITIVE_INFINITY, signal } = this.#write;
     const leaderId = this.#deps.leaderId();
     const ids = pipeline.members.map((member) => member.id);
@@ -144,7 +145,10 @@ export class MajorityStream {
     const header = frameRequest(createRequest(Command.StreamInit, id.containerId, id.localId));
     const opening = isMember ? local?.openStream(groupId, header) : undefined;
     if (isMember && opening === undefined) return undefined;
-    const written = opening && this.#streamLocally(opening);
+    // A client whose leader is silent takes each other member for the leader for a moment.
+    const onProgress = (takers: readonly (string | undefined)[]): void =>
+      this.#deps.onProgress(takers.includes(leaderId) && leaderId === this.#deps.leaderId());
+    const written = opening && this.#streamLocally(opening, () => onProgress([local?.nodeId]));
     const common = { client, header, signal, onProgress, timers: runtime.timers };
     this.#needed = needed;
     this.#legs = route.legs.map(
@@ -167,14 +171,14 @@ export class MajorityStream {
     }
   }
 
-  async #streamLocally(opening: Promise<LocalStream>): Promise<LocalStream> {
+  async #streamLocally(opening: Promise<LocalStream>, onWritten: () => void): Promise<LocalStream> {
     const stream = await opening;
     try {
       for await (const slice of this.#slices()) {
         this.#write.signal?.throwIfAborted();
         if (this.#deps.isClosed()) throw new Error('its client is closed');
         await stream.write(slice);
-        this.#deps.onProgress();
+        onWritten();
       }
     } catch (error) {
       stream.abandon();

@@ -67,6 +67,8 @@ export class PipelineWriter {
   #stall: StoreError | undefined;
   readonly #routes = new StreamRoutes();
   #streams = 0;
+  /** The requests that wait for a reply of the leader. */
+  #requests = 0;
   /** This process's datanode has decided the latest request, which the client does not know. */
   #localLeaderId: string | undefined;
   /** The leader that this process's datanode has named last. */
@@ -149,7 +151,10 @@ export class PipelineWriter {
       leaderId: () => this.#localLeaderId ?? this.client.leaderId,
       untilClosed: (work) => this.#untilClosed(work),
       isClosed: () => this.#isClosed,
-      onProgress: () => this.stallWatch.progress(),
+      // Streams to the other members must not hide a silent leader (spec: O-172a).
+      onProgress: (isByLeader) => {
+        if (isByLeader || this.#requests === 0) this.stallWatch.progress();
+      },
       commit: (chunks) => this.#putBlock(write, chunks, 'alone'),
     });
     this.#streams++;
@@ -202,12 +207,18 @@ export class PipelineWriter {
     order: Order,
   ): Promise<BlockRef> {
     const { id, length, signal } = write;
-    const local = order === 'alone' ? this.#submitLocally(message, signal) : undefined;
-    let reply: LocalReply | undefined = local && (await local);
-    this.#localLeaderId = reply && this.#options.localWrites?.()?.nodeId;
-    // A connection may still hold a message whose request has its reply, so it keeps the buffer.
-    if (reply === undefined) reply = await this.client.async().send(message, signal && { signal });
-    else loanOf(message)?.release();
+    let reply: LocalReply | undefined;
+    this.#requests++;
+    try {
+      const local = order === 'alone' ? this.#submitLocally(message, signal) : undefined;
+      reply = local && (await local);
+      this.#localLeaderId = reply && this.#options.localWrites?.()?.nodeId;
+      // A connection may still hold a message whose request has its reply, so it keeps the buffer.
+      if (reply !== undefined) loanOf(message)?.release();
+      else reply = await this.client.async().send(message, signal && { signal });
+    } finally {
+      this.#requests--;
+    }
     this.stallWatch.progress();
     const response = decodeResponse(reply.message ?? new Uint8Array(0));
     if (response.result !== Result.SUCCESS) {

@@ -19,7 +19,8 @@ export interface StreamLegOptions {
   /** See `Route`. */
   readonly stallMs: number | undefined;
   readonly signal: AbortSignal | undefined;
-  onProgress(): void;
+  /** `takers` is empty while the bytes may only have reached a buffer of this process. */
+  onProgress(takers: readonly string[]): void;
 }
 
 /** One data stream of a block, which its members pass on to each other. */
@@ -83,12 +84,13 @@ export class StreamLeg {
           for (const part of slice) output.write(part, part === slice.at(-1) ? done : undefined);
           output.uncork();
         });
-        if (!output.destroyed) this.#options.onProgress();
+        if (output.destroyed) break;
+        this.#options.onProgress(output.bytesAcknowledged > 0 ? this.members : []);
       }
     } finally {
       await output.close();
     }
-    this.#options.onProgress();
+    this.#options.onProgress(this.members);
   }
 
   #watch(stallMs: number): void {
