@@ -2,8 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createCertificateAuthority } from 'kontiki/testing';
 import { StoreCluster } from 'kontiki-objectstore/testing';
+import { writeCertificates } from './certificates.js';
 import type { RoleProcess } from './meter.js';
 import type { StoreOptions } from './options.js';
 import type { S3Endpoint } from './s3-connection.js';
@@ -54,16 +54,6 @@ function rolesOf({ datanodes, separateRoles }: StoreOptions): [string[], string[
   ];
 }
 
-function writeCertificates(directory: string): string[] {
-  const ca = createCertificateAuthority('kontiki bench');
-  const own = ca.issue({ commonName: 'node', dnsNames: ['localhost'], ipAddresses: ['127.0.0.1'] });
-  return [ca.certificatePem, own.certificatePem, own.keyPem].map((pem, index) => {
-    const path = join(directory, `${index}.pem`);
-    writeFileSync(path, pem, { mode: 0o600 });
-    return path;
-  });
-}
-
 function makeDisks(parent: string, count: number): string[] {
   const paths = Array.from({ length: count }, (_, index) => join(parent, `${index}`));
   for (const path of paths) mkdirSync(path, { recursive: true });
@@ -91,7 +81,8 @@ export function withKontiki(
   const roles = [...founders, ...joiners];
   const isOm = (index: number) => roles[index] === 'node' || roles[index] === 'om';
   return inDirectory(options.directory, async (directory) => {
-    const tlsFiles = options.tls ? writeCertificates(directory) : [];
+    const tlsFiles = options.tls ? writeCertificates(directory).files : [];
+    const https = options.https ? writeCertificates(join(directory, 'https')) : undefined;
     const keyFile = join(directory, 'master.key');
     if (hasMasterKey) writeFileSync(keyFile, randomBytes(32).toString('base64'), { mode: 0o600 });
     const args = (index: number, port: number): string[] => [
@@ -101,6 +92,7 @@ export function withKontiki(
       ...makeDisks(join(directory, `disks${index}`), disks).map((disk) => `--disk=${disk}`),
       ...(hasMasterKey ? [`--master-key-file=${keyFile}`] : []),
       ...tlsFiles.map((file, at) => `--tls-${['ca', 'cert', 'key'][at]}=${file}`),
+      ...(https ? [`--https-cert=${https.files[1]}`, `--https-key=${https.files[2]}`] : []),
       ...[...settings, ...options.settings].map((setting) => `--set=${setting}`),
       ...(servesOzone && isOm(index)
         ? ['--ozone', `--ozone-port=${port + OZONE_PORT_OFFSET}`, '--ozone-grpc-port=0']
@@ -135,7 +127,7 @@ export function withKontiki(
         processes.splice(0, processes.length, ...running());
       },
       tlsFiles,
-      s3: s3EndpointOf(cluster),
+      s3: { ...s3EndpointOf(cluster), ca: https?.ca },
       ozonePorts: nodes.filter((_, at) => isOm(at)).map(({ port }) => port + OZONE_PORT_OFFSET),
     }).finally(() => {
       isReady = false;

@@ -22,9 +22,11 @@ Options of upload, dfsio, keys, s3, coding, ports, node and slow (several may be
   --nodes LIST        s3 and coding: only the tables with 1 node, or with 3 (1,3)
   --rows NAMES        s3: of put-N and get-N (the SDK, with N KiB), put, get and sse (all sizes),
                       puts, latency, gets, list, ranges, multipart, sse-ranges and
-                      sse-multipart (all)
-  --size SIZE         of the file of upload and coding (1GB), and of the multipart object of s3
-                      and coding (128MiB) and of node and ports (512MiB)
+                      sse-multipart (all); also stream-put and stream-get, if named
+  --size SIZE         of the file of upload, coding and the streams of s3 (1GB), and of the
+                      multipart object of s3 and coding (128MiB) and of node and ports (512MiB)
+  --drives N          s3: the folders of each server in the tables rates and cpu (1)
+  --https             s3: Kontiki and MinIO serve HTTPS
   --files N           dfsio: files, all in parallel (8)
   --file-size SIZE    dfsio: the size of each (64MiB)
   --connections LIST  dfsio: adds a row on the Raft path for each number of connections per peer
@@ -70,7 +72,9 @@ export interface StoreOptions {
   readonly listedKeys: number;
   readonly replicas: number;
   readonly datanodes: number;
+  readonly drives: number;
   readonly tls: boolean;
+  readonly https: boolean;
   readonly separateRoles: boolean;
   readonly settings: readonly string[];
   readonly programs: string | undefined;
@@ -116,7 +120,7 @@ export function parseStoreOptions(args: readonly string[]): StoreOptions {
       ...{ 'in-flight': text('32'), replicas: text('3'), datanodes: optional },
       ...{ tls: flag, 'separate-roles': flag, 'all-rows': flag },
       tables: text('rates,cpu,coded,follower,balance'),
-      'warm-turns': text('6'),
+      ...{ 'warm-turns': text('6'), drives: text('1'), https: flag },
       set: { type: 'string', multiple: true, default: [] },
     },
   });
@@ -151,7 +155,9 @@ export function parseStoreOptions(args: readonly string[]): StoreOptions {
     listedKeys: whole('keys', values.keys ?? '3000', 10, 100_000_000),
     replicas,
     datanodes: whole('datanodes', values.datanodes ?? values.replicas, replicas, 12),
+    drives: whole('drives', values.drives, 1, 16),
     tls: values.tls,
+    https: values.https,
     separateRoles: values['separate-roles'],
     settings: values.set,
     programs: values.programs,

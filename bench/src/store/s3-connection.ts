@@ -1,6 +1,8 @@
 /** A lean S3 client, so that the load generator leaves the cores to the servers. */
 import { createHash, createHmac } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
+import { Readable } from 'node:stream';
+import { connect as connectTls } from 'node:tls';
 import { ReplyParser } from './reply-parser.js';
 
 export const REGION = 'us-east-1';
@@ -16,6 +18,8 @@ export interface S3Endpoint {
   readonly port: number;
   readonly id: string;
   readonly secret: string;
+  /** The PEM text of the CA, if the gateway serves HTTPS. */
+  readonly ca?: string | undefined;
 }
 
 export interface S3Request {
@@ -25,6 +29,8 @@ export interface S3Request {
   readonly query?: Readonly<Record<string, string>>;
   readonly range?: readonly [start: number, end: number];
   readonly body?: Uint8Array;
+  /** In place of `body`, for one that is too large for a buffer. */
+  readonly stream?: { readonly length: number; readonly chunks: Iterable<Uint8Array> };
   /** Asks for SSE-S3. */
   readonly isEncrypted?: boolean;
   /** Gets the pieces of a successful reply's body, in place of `text`. They are not copies. */
@@ -78,6 +84,7 @@ export class S3Connection implements Disposable {
       socket.write(this.headOf(request), 'latin1');
       if (request.body !== undefined) socket.write(request.body);
       socket.uncork();
+      if (request.stream) Readable.from(request.stream.chunks).pipe(socket, { end: false });
     });
   }
 
@@ -101,13 +108,15 @@ export class S3Connection implements Disposable {
       return true;
     };
     const onread = { buffer: READ_BUFFER, callback };
-    const socket = connect({ host: '127.0.0.1', port: this.#endpoint.port, noDelay: true, onread });
+    const { port, ca } = this.#endpoint;
+    const options = { host: '127.0.0.1', port, noDelay: true, onread };
+    const socket: Socket = ca === undefined ? connect(options) : connectTls({ ...options, ca });
     socket.setTimeout(TIMEOUT_MS, () => fail(new Error(`no reply within ${TIMEOUT_MS} ms`)));
     return socket.on('error', fail).on('close', () => fail(new Error('the connection closed')));
   }
 
   /** The signed request line and headers. */
-  headOf({ method, path, query = {}, range, body, isEncrypted }: S3Request): string {
+  headOf({ method, path, query = {}, range, body, stream, isEncrypted }: S3Request): string {
     const { port, id, secret } = this.#endpoint;
     const time = new Date().toISOString().replace(/[-:]|\.\d+/g, '');
     const scope = `${time.slice(0, 8)}/${REGION}/s3/aws4_request`;
@@ -131,7 +140,7 @@ export class S3Connection implements Disposable {
       `authorization: AWS4-HMAC-SHA256 Credential=${id}/${scope}, ` +
       `SignedHeaders=${signed}, Signature=${signature.digest('hex')}\r\n` +
       (range === undefined ? '' : `range: bytes=${range[0]}-${range[1] - 1}\r\n`) +
-      (method === 'GET' ? '\r\n' : `content-length: ${body?.length ?? 0}\r\n\r\n`)
+      (method === 'GET' ? '\r\n' : `content-length: ${(body ?? stream)?.length ?? 0}\r\n\r\n`)
     );
   }
 }

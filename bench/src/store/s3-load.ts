@@ -70,6 +70,14 @@ export class S3Load {
     });
   }
 
+  /** One request, of any size. `get` reads it as the only key of `prefix`. */
+  putStream(prefix: string, length: number): Promise<Timing> {
+    const stream = { length, chunks: this.#content.chunks(0, length) };
+    return this.#run({ inFlight: 1, count: 1 }, (connection) =>
+      connection.send({ method: 'PUT', path: `/${BUCKET}/${keyOf(prefix, 0)}`, stream }),
+    );
+  }
+
   /** The time includes the upload's creation and completion. */
   async putMultipart(key: string, size: number, isEncrypted = false): Promise<Timing> {
     const path = `/${BUCKET}/${key}`;

@@ -112,6 +112,29 @@ function ranges(isEncrypted: boolean): S3Row {
   };
 }
 
+function streams({ uploadBytes: bytes }: StoreOptions): S3Row[] {
+  const once = { inFlight: 1, count: 1 };
+  return [
+    {
+      ...OF_BYTES,
+      name: 'stream-put',
+      subject: 'one large PUT',
+      // Each replaces the one before, which bounds the use of the disk.
+      run: async ({ lean }) => ({ ...(await lean.putStream('stream-put', bytes)), bytes }),
+    },
+    {
+      ...OF_BYTES,
+      name: 'stream-get',
+      subject: 'one large GET',
+      prepare: ({ lean }) => lean.putStream('stream-get', bytes),
+      run: async ({ lean }) => ({
+        ...(await lean.get('stream-get', 1, once, undefined, bytes)),
+        bytes,
+      }),
+    },
+  ];
+}
+
 function smallRows({ inFlight, listedKeys: keys }: StoreOptions): S3Row[] {
   const prepare = ({ lean, once }: Clients) =>
     once('keys', () => lean.put('keys', { inFlight, count: keys }));
@@ -160,6 +183,7 @@ export function s3RowsOf(options: StoreOptions): S3Row[] {
     multipart(options, true),
     ranges(false),
     ranges(true),
+    ...(options.rows === undefined ? [] : streams(options)),
   ].map((row) => ({ ...row, targets: TARGETS[row.name] }));
   const named = (options.rows ?? all.map(({ name }) => name)).flatMap((word) => {
     const found = all.filter(({ name }) => name === word || name.startsWith(`${word}-`));

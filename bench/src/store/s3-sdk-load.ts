@@ -1,4 +1,5 @@
 /** PUT and GET with the AWS SDK for JavaScript, at its defaults: signed bodies with a CRC-32. */
+import { Agent } from 'node:https';
 import { GetObjectCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import { Content } from './content.js';
 import { type Loop, runLoop, type Timing } from './loop.js';
@@ -9,10 +10,11 @@ export class SdkLoad implements Disposable {
   readonly #client: S3Client;
   readonly #content = new Content();
 
-  constructor({ port, id, secret }: S3Endpoint) {
+  constructor({ port, id, secret, ca }: S3Endpoint) {
     process.env['AWS_EC2_METADATA_DISABLED'] = 'true';
     this.#client = new S3Client({
-      endpoint: `http://127.0.0.1:${port}`,
+      endpoint: `${ca === undefined ? 'http' : 'https'}://127.0.0.1:${port}`,
+      ...(ca && { requestHandler: { httpsAgent: new Agent({ ca, keepAlive: true }) } }),
       region: REGION,
       forcePathStyle: true,
       credentials: { accessKeyId: id, secretAccessKey: secret },

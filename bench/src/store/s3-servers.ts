@@ -7,6 +7,7 @@ import { connect } from 'node:net';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { writeCertificates } from './certificates.js';
 import type { KontikiCluster } from './kontiki-cluster.js';
 import { step } from './markdown.js';
 import type { StoreOptions } from './options.js';
@@ -62,7 +63,8 @@ export function withMinio(
 ): Promise<void> {
   return Servers.run(options.directory, async (servers) => {
     const { directory, processes } = servers;
-    const s3 = { port: 9000, id: hex(10), secret: hex(20) };
+    const https = options.https ? writeCertificates(join(directory, '.minio/certs')) : undefined;
+    const s3 = { port: 9000, id: hex(10), secret: hex(20), ca: https?.ca };
     const environment = [
       ...['MINIO_UPDATE=off', 'MINIO_CALLHOME_ENABLE=off', 'MINIO_BROWSER=off'],
       ...[`MINIO_ROOT_USER=${s3.id}`, `MINIO_ROOT_PASSWORD=${s3.secret}`, `HOME=${directory}`],

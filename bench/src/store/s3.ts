@@ -52,11 +52,14 @@ class S3Run {
   async oneNode(): Promise<void> {
     const rated = this.#rowsFor('rates', ({ isRated }) => isRated);
     const metered = this.#rowsFor('cpu', ({ targets }) => targets?.plain !== undefined);
-    const own = kontiki('Kontiki', rated);
-    const forced = threaded(metered);
-    const other = minio([...rated, ...metered]);
-    const all = await this.#measure('one node', 1, 1, [own, forced, other]);
-    const heading = 'One node at its defaults, beside MinIO with one drive. Both fsync.';
+    const { drives } = this.#options;
+    const setup = drives > 1 ? { disks: drives } : {};
+    const own = kontiki('Kontiki', rated, setup);
+    const forced = threaded(metered, setup);
+    const other = minio([...rated, ...metered], drives);
+    const all = await this.#measure('one node', 1, Math.min(drives, 2), [own, forced, other]);
+    const each = drives > 1 ? `${drives} drives` : 'one drive';
+    const heading = `One node at its defaults, beside MinIO, each with ${each}. Both fsync.`;
     printRates(
       heading,
       rated,

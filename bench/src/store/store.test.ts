@@ -40,6 +40,8 @@ test('selects S3 rows by name, and tables by their nodes', () => {
     s3RowsOf(parseStoreOptions(['s3', '--rows', rows])).map(({ name }) => name);
   assert.deepEqual(names('get-4,sse-1024,latency'), ['latency', 'sse-1024', 'get-4']);
   assert.deepEqual(names('put'), ['put-4', 'put-64', 'put-300', 'put-1024', 'put-4096']);
+  assert.deepEqual(names('stream'), ['stream-put', 'stream-get']);
+  assert.ok(s3RowsOf(parseStoreOptions(['s3'])).every(({ name }) => !name.startsWith('stream')));
   assert.throws(() => names('put-5'), /not put-5/);
   assert.deepEqual(parseStoreOptions(['s3', '--nodes', '3']).tables, ['follower']);
 });
