@@ -141,6 +141,22 @@ function notDisks(paths: readonly string[], mayDeclareLost: boolean): StoreError
   return new StoreError('InvalidArgument', `${what}. ${next}`);
 }
 
+/** A read error is no proof that the drive is lost, so the operator decides. */
+async function identityOfNamed(
+  fs: StoreFileSystem,
+  path: string,
+): Promise<DiskIdentity | undefined> {
+  try {
+    return await readDiskIdentity(fs, path);
+  } catch (error) {
+    if (!isUnreadable(error)) throw error;
+    const text =
+      `${path} cannot be read: ${problemOf(error)}. Check its cable and its controller. If the ` +
+      'error stays, repeat this command without the --disk of that drive, and do not erase it';
+    throw new StoreError('Unavailable', text, { cause: error });
+  }
+}
+
 /** The disks for a restore. Refuses a path that is neither a disk nor an empty replacement. */
 export async function findDisks(
   fs: StoreFileSystem,
@@ -149,7 +165,7 @@ export async function findDisks(
 ): Promise<StoreDisks> {
   const others: string[] = [];
   for (const path of named.map((one) => resolve(one))) {
-    if ((await readDiskIdentity(fs, path)) !== undefined) continue;
+    if ((await identityOfNamed(fs, path)) !== undefined) continue;
     if (!(await fs.exists(path)) || !(await isEmptyDisk(fs, path))) others.push(path);
     else
       warn(`${path} is empty, and is taken for a new disk. If its drive is not mounted, mount it`);
