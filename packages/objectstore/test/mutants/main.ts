@@ -121,12 +121,16 @@ async function search(mutants: readonly Mutant[], options: Options): Promise<boo
   return alive.length === 0;
 }
 
+/** The tests that have passed without a mutant. Several mutants may name the same one. */
+const soundTests = new Set<string>();
+
 /** The test that an exception names must pass without its mutant, and fail with it. */
 async function checkException(mutant: Mutant, { reason, test }: Exception): Promise<boolean> {
-  if (test !== undefined && !(await passes(test))) {
+  if (test !== undefined && !soundTests.has(`${test}`) && !(await passes(test))) {
     print(`${test[0]} fails without a mutant: ${mutant.title}`);
     return false;
   }
+  soundTests.add(`${test}`);
   const isFound = test !== undefined && !(await passes(test, mutant));
   const verdict = test ? `${isFound ? 'found' : 'NOT FOUND'} by ${test[0]}` : 'changes nothing';
   print(`${verdict}: ${mutant.title}\n  ${reason}`);
