@@ -12,7 +12,7 @@ import type {
   StateMachineDefinition,
 } from '../typed/types.js';
 import { loadDriver } from './driver.js';
-import { SQL_FILES } from './drizzle.js';
+import { requireFittingFiles, sqlFilesOf } from './drizzle.js';
 import { withLimits } from './limits.js';
 import { SqliteStateMachine } from './machine.js';
 import { initialSession } from './session.js';
@@ -24,7 +24,7 @@ const OPTIONS = { ...SPEC, driver: 'string', limits: 'any', slowQueries: 'object
 function withMigrationHash(program: Program): Program {
   const { migrate } = program;
   if (migrate === undefined) return program;
-  const text = String((migrate as { [SQL_FILES]?: string[] })[SQL_FILES] ?? migrate);
+  const text = String(sqlFilesOf(migrate)?.texts ?? migrate);
   const hash = createHash('sha256').update(text.replace(/\s+/g, ''));
   return { ...program, migrationHash: hash.digest('base64').slice(0, 12) };
 }
@@ -78,6 +78,7 @@ export function defineSqliteMachine<
   requireOptions('defineSqliteMachine', spec, OPTIONS);
   const { driver, limits, slowQueries, ...rest } = spec;
   const compiled = compileAll(rest as AnySpec, slowQueries ?? {}, driver);
+  requireFittingFiles(compiled);
   const program = withLimits(withMigrationHash(compiled), limits);
   return definitionOf(program, {
     initial: () => initialSession(loadDriver(driver), program).begin('command').root,

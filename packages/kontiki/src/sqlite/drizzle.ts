@@ -7,6 +7,7 @@ import { printable } from '../common/printable.js';
 import { join } from '../storage/paths.js';
 import { SqlError, UnsupportedSqlError } from '../typed/errors.js';
 import { requireSynchronous } from '../typed/interpreter.js';
+import type { Program } from '../typed/program.js';
 import { type Executor, executorOf } from './database.js';
 import { objectsOf } from './rows.js';
 import type { SqlDatabase } from './types.js';
@@ -65,8 +66,36 @@ export interface DrizzleMigrationRange {
 
 const RANGE: OptionTypesOf<DrizzleMigrationRange> = { after: 'string', through: 'string' };
 
-/** Where the result of `drizzleMigrations` has the texts of its files. */
-export const SQL_FILES = Symbol.for('kontiki.sqlite.files');
+interface SqlFiles {
+  readonly names: readonly string[];
+  readonly texts: readonly string[];
+}
+
+const SQL_FILES = Symbol.for('kontiki.sqlite.files');
+
+/** The files that a result of `drizzleMigrations` runs. Undefined for any other function. */
+export const sqlFilesOf = (run: unknown): SqlFiles | undefined =>
+  (run as { [SQL_FILES]?: SqlFiles } | undefined)?.[SQL_FILES];
+
+/**
+ * Throws InvalidArgumentError if `migrate` repeats a file of the previous version, or is missing
+ * although `initial` has a further file. Both would show only at the end of a rollout.
+ */
+export function requireFittingFiles({ initial, migrate, previous }: Program): void {
+  const before = sqlFilesOf(previous?.initial);
+  if (before === undefined) return;
+  const beginsAlike = (files: SqlFiles): boolean =>
+    before.texts.every((text, i) => text === files.texts[i]);
+  const files = sqlFilesOf(migrate ?? initial);
+  if (files === undefined || !beginsAlike(files)) return;
+  const [after, through] = [before.names.at(-1), files.names.at(-1)];
+  if (migrate === undefined && after === through) return;
+  const problem = migrate
+    ? `"migrate" repeats the files of "previous". Add after: '${after}'`
+    : `"migrate" is missing. Give it the range { after: '${after}', through: '${through}' }`;
+  refuse(printable(problem));
+}
+
 const BREAKPOINT = /--> statement-breakpoint$/m;
 const STATEMENT_CHARACTERS = 200;
 
@@ -126,5 +155,5 @@ export function drizzleMigrations(
   const run = (database: SqlDatabase): void => {
     for (const [i, name] of chosen.entries()) runFile(database, name, texts[i] ?? '');
   };
-  return Object.assign(run, { [SQL_FILES]: texts });
+  return Object.assign(run, { [SQL_FILES]: { names: chosen, texts } });
 }

@@ -80,6 +80,20 @@ test('a wrong folder or name of a migration is refused at once', () => {
   assert.throws(() => defineSqliteMachine({ driver: 'x', limit: {} }), /did you mean "limits"/);
 });
 
+test('a definition is refused if its migration repeats a file, or is missing', () => {
+  const [after, through] = ['0000_tables', '0001_name_required'];
+  const define = (more) => defineSqliteMachine({ driver: 'node:sqlite', commands: {}, ...more });
+  const previous = define({ initial: drizzleMigrations(FOLDER, { through: after }) });
+  const initial = drizzleMigrations(FOLDER, { through });
+  const next = { version: 2, previous, initial };
+  assert.throws(() => define({ ...next, migrate: initial }), /Add after: '0000_tables'/);
+  assert.throws(() => define(next), /missing.* { after: '0000_tables', through: '0001_name_/);
+  define({ ...next, migrate: drizzleMigrations(FOLDER, { after, through }) });
+  define({ ...next, migrate: (db) => db.exec('SELECT 1') });
+  define({ ...next, initial: drizzleMigrations(FOLDER, { through: after }) });
+  define({ ...next, previous: define({ initial: () => {} }), migrate: initial });
+});
+
 testDrivers('errors name the file of a migration, and a statement that has not run', (driver) => {
   const session = shop(driver);
   const again = drizzleMigrations(FOLDER, { through: '0000_tables' });

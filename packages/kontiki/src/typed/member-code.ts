@@ -59,7 +59,7 @@ function otherMigrationOf(
   for (let one = wanted.version; wanted.stateVersion > 0 && one > wanted.stateVersion; one--) {
     const [theirs, ours] = [hashOf(code, one), hashOf(own, one)];
     if (theirs !== undefined && ours !== undefined && theirs !== ours)
-      return `has another "migrate" for version ${one}`;
+      return `has another "migrate" for version ${one} than the leader`;
   }
   return undefined;
 }
@@ -99,7 +99,7 @@ export function requireAllCanApply(
   throw new StateVersionError(
     printable(
       `${what}version ${wanted.version} is not available yet: ${behind.sort().join(', ')}. ` +
-        'Upgrade these members, or remove those that are gone',
+        'Give all members the same new release, or remove those that are gone',
     ),
   );
 }

@@ -291,7 +291,7 @@ testDrivers('a corrected migration waits until all members have it', async (driv
   await group.start('n0', 'two');
   const leads = async () => (await group.command('leader', 'transfer', 'n0')).code === 0;
   await eventually('n0 leads', leads, 60_000);
-  assert.match(await tag(), /has another "migrate"/);
+  assert.match(await tag(), /has another "migrate" for version 2 than the leader/);
   assert.deepEqual([await client.add(['second']), await client.count()], [[1], 2]);
   await group.kill('n1');
   await group.start('n1', 'two');
