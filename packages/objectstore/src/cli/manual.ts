@@ -31,9 +31,12 @@ export function pathOfPage(page: string): string {
 }
 
 /** Adds the page that solves an error to its line, unless that line already names one. */
-export function withPage(line: string, error: unknown): string {
+export function withPage(line: string, error: unknown, command?: string): string {
   // A standby refuses a write whatever the caller's rights are.
   if (!isStoreError(error) || error.details['isReadOnlySite'] === true) return line;
-  const page = line.includes(FOLDER) ? undefined : PAGES[error.reason];
+  if (line.includes(FOLDER)) return line;
+  // The target of the copy, or its key, has refused, and not a policy of this store.
+  const isOfCopy = command === 'site' && error.reason === 'AccessDenied';
+  const page = isOfCopy ? 'site.md' : PAGES[error.reason];
   return page === undefined ? line : `${line} (see ${pathOfPage(page)})`;
 }

@@ -66,7 +66,7 @@ export async function runCommand(args: readonly string[], create = createProgram
     if (args.includes('--json')) {
       printJson<'failure'>({ error: failureOf(error) });
     }
-    console.error(`${NAME}: ${withPage(lineOf(error), error)}`);
+    console.error(`${NAME}: ${withPage(lineOf(error), error, args[0])}`);
     return exitCodeOf(error);
   }
 }

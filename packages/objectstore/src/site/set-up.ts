@@ -269,7 +269,9 @@ export class SetUp {
         role === 'detached'
           ? 'this store was promoted for a drill, so its buckets may have writes of their own'
           : `this store has buckets that are not from the copy at ${job.access.url}`;
-      throw refusal(problem, 'Follow the copy with a store that has no buckets');
+      const next =
+        'Follow the copy with a store that has no buckets, and start it without --bucket';
+      throw refusal(problem, next);
     }
     const isSaved =
       role === 'standby' ||

@@ -41,8 +41,9 @@ async function explainNone(store: ObjectStore, bucket: string | undefined, repor
   printLine('No recent record fits.');
   if (report.sinceMs !== undefined) {
     const since = new Date(report.sinceMs).toISOString();
-    printLine(`The search reached back to ${since}. Older records are in the rotated files.`);
+    printLine(`The search reached back to ${since}. Rotated files may have older records.`);
   }
+  printLine('A node records nothing while it runs without its audit log.');
   if (bucket === undefined) return;
   await store.getBucket(bucket).catch((error) => {
     if (!isStoreError(error)) throw error;

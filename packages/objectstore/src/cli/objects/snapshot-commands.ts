@@ -14,12 +14,14 @@ import { counted, durationText } from '../../model/text.js';
 import { integer, parseDuration } from '../arguments.js';
 import { type ClientFlags, clientCommand, withStore } from '../client-command.js';
 import type { JsonOutputs } from '../json-outputs.js';
+import { pathOfPage } from '../manual.js';
 import {
   ProgressLine,
   printJson,
   printLine,
   printResult,
   printTable,
+  printWarning,
   sizeText,
 } from '../output.js';
 
@@ -187,10 +189,17 @@ async function preview(
   );
 }
 
+const VERSIONS_HAVE_MORE =
+  'A snapshot lacks what was written after it, which the versions of this bucket may have. ' +
+  `To undo only a deletion, see ${pathOfPage('deleted-objects.md#from-versions')}`;
+
 function restore(path: string, name: string, flags: ConfirmedFlags): Promise<void> {
   const { bucket, key } = parseKeyPath(path);
   const prefix = key || undefined;
-  return withStore(flags, async ({ snapshots }, signal) => {
+  return withStore(flags, async (store, signal) => {
+    const { snapshots } = store;
+    const { versioning } = await store.getBucket(bucket, { signal });
+    if (versioning !== undefined && !flags.json) printWarning(VERSIONS_HAVE_MORE);
     if (!flags.yes)
       return await preview(snapshots.diff(bucket, name, { prefix, signal }), prefix, flags);
     using line = new ProgressLine();

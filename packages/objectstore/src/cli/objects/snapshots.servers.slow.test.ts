@@ -99,6 +99,18 @@ test('the commands change nothing without --yes, keep to a prefix, and escape na
   assert.equal(await scheduled('--off'), null);
 });
 
+test('a restore points to the versions of a bucket that has some', async () => {
+  await using embedded = await startObjectStore();
+  const run = commandFor(embedded.node.address);
+  for (const name of ['plain', 'data']) {
+    await embedded.client.createBucket(name);
+    await run(`snapshot create ${name} good`);
+  }
+  await embedded.client.updateBucket('data', { set: { versioning: 'enabled' } });
+  assert.match((await run('snapshot restore data good')).out, /deleted-objects.md#from-versions/);
+  assert.doesNotMatch((await run('snapshot restore plain good')).out, /versions/);
+});
+
 test('a restore names a file that is in its way, and leaves no difference', async () => {
   await using embedded = await startObjectStore();
   const store = embedded.client;

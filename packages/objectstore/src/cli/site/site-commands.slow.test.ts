@@ -35,7 +35,8 @@ test('the commands of site and audit help somebody who makes mistakes', async ()
   const records = await run('audit', '--limit', '100');
   assert.match(records, /SiteSet +NoSuchBucket .*url=\S+copy except=typo/);
   assert.ok(!readFileSync(audit.file, 'utf8').includes(readFileSync(keyFile, 'utf8').trim()));
-  assert.match(await run('audit', 's3://dtaa/x'), /reached back to 20.*\n.*no bucket dtaa now/);
+  const none = /reached back to 20.*\n.*records nothing while.*\n.*no bucket dtaa now/;
+  assert.match(await run('audit', 's3://dtaa/x'), none);
 
   rmSync(`${world.access.url}/${rows}`);
   assert.match(

@@ -130,7 +130,7 @@ export class Copy {
   static async open(connection: Connection): Promise<Copy> {
     const copy = await Copy.find(connection);
     if (copy !== undefined) return copy;
-    const next = 'Check the URL, and that a drive or a share is mounted';
+    const next = 'Check the whole URL, with its prefix. For a folder, check that it is mounted';
     throw withNextStep(
       'InvalidConfiguration',
       `there is no copy at ${connection.access.url}`,
