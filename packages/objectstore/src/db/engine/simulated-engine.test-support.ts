@@ -361,16 +361,23 @@ async function salvage(directory: string, files: DamagedFiles): Promise<Database
   return { rows, witness: await storeOf(name + WITNESS, head?.witness ?? []) };
 }
 
-/** The rows of a closed database, from the text of its files. */
-export function rowsInFiles(textOf: (name: string) => string): StoredRow[] {
-  const linesOf = (name: string) =>
-    textOf(name)
+/**
+ * The rows of a closed database, from the bytes of its files. A crash may have left a last batch
+ * that is `written`, and not `committed` by the head.
+ */
+export function rowsInFiles(
+  bytesOf: (name: string) => Uint8Array,
+  batches: 'written' | 'committed' = 'written',
+): StoredRow[] {
+  const linesOf = (name: string, sizeBytes?: number) =>
+    Buffer.from(bytesOf(name).subarray(0, batches === 'committed' ? sizeBytes : undefined))
+      .toString()
       .split('\n')
       .slice(0, -1)
       .map((one) => JSON.parse(one.slice(CHECKSUM_DIGITS)));
   const tree = newTree();
-  for (const { name } of filesOf({ ...linesOf('head')[0], witness: undefined })) {
-    for (const batch of linesOf(name)) apply(tree, batch);
+  for (const { name, sizeBytes } of filesOf({ ...linesOf('head')[0], witness: undefined })) {
+    for (const batch of linesOf(name, sizeBytes)) apply(tree, batch);
   }
   return tree.toArray();
 }

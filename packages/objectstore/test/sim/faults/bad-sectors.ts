@@ -15,6 +15,7 @@ import {
   type Name,
   rowsBeforeDamage,
   rowsIn,
+  type States,
 } from '../invariants/readable-rows.js';
 import { noteFrozen, restoreRequest } from '../operator.js';
 import { pick } from '../scenario.js';
@@ -37,7 +38,7 @@ class Damage {
   readonly #copies: readonly Place[];
   readonly #backups: readonly Place[];
   readonly #spoiled = new Set<SimInode>();
-  /** For each database: its rows, and the copies that have its last batch. */
+  /** For each state of each database: its rows, and the copies that have its last batch. */
   readonly #latest;
 
   constructor(context: FaultContext) {
@@ -50,11 +51,15 @@ class Damage {
       const whole = names.filter((name) => name.endsWith('.backup'));
       return whole.map((name) => ({ volume, path: `${path}/${name}` }));
     });
-    this.#latest = new Map(NAMES.map((name) => [name, this.#latestOf(name)]));
-    rowsBeforeDamage.set(
-      machine,
-      new Map([...this.#latest].map(([name, { rows }]) => [name, rows])),
-    );
+    const all = NAMES.map((name) => ({
+      name,
+      written: this.#latestOf(name, 'written'),
+      committed: this.#latestOf(name, 'committed'),
+    }));
+    this.#latest = all.flatMap((one) => [one.written, one.committed]);
+    const statesOf = ({ name, written, committed }: (typeof all)[number]) =>
+      [name, { written: written.rows, committed: committed.rows }] as const;
+    rowsBeforeDamage.set(machine, new Map(all.map(statesOf)));
   }
 
   /** One sector in each copy of a database, as far as its rows can spare that. */
@@ -69,10 +74,10 @@ class Damage {
     this.#hit(pick(random, random.chance(60) ? this.#copies : [...this.#backups, ...this.#copies]));
   }
 
-  #latestOf(name: Name) {
+  #latestOf(name: Name, batches: keyof States) {
     const states = this.#copies.map(({ volume, path }) => {
       const folder = folderAt(volume, `${path}/${DATABASES[name]}`);
-      const rows = rowsIn(folder);
+      const rows = rowsIn(folder, batches);
       return {
         folder,
         rows,
@@ -80,7 +85,8 @@ class Damage {
       };
     });
     const { rows, flush } = states.reduce((a, b) => (b.flush > a.flush ? b : a));
-    return { rows, folders: states.filter((one) => one.flush === flush).map((one) => one.folder) };
+    const folders = states.filter((one) => one.flush === flush).map((one) => one.folder);
+    return { name, rows, folders };
   }
 
   #hit({ volume, path }: Place): void {
@@ -122,7 +128,7 @@ class Damage {
           ([name, one]) => name.includes('.witness') !== isWitness || isIntact(one),
         ),
       );
-    const hasRows = [...this.#latest].every(([name, { rows, folders }]) => {
+    const hasRows = this.#latest.every(({ name, rows, folders }) => {
       const all = [
         ...this.#copies.map(({ volume, path }) => folderAt(volume, `${path}/${DATABASES[name]}`)),
         ...this.#backups.map(({ volume, path }) => folderAt(volume, `${path}/${name}`)),

@@ -24,8 +24,8 @@ export function folderAt({ tree }: Volume, path: string): Folder {
 }
 
 /** Of an intact folder. */
-export const rowsIn = (folder: Folder): StoredRow[] =>
-  rowsInFiles((name) => Buffer.from(folder.get(name)?.content ?? []).toString());
+export const rowsIn = (folder: Folder, batches?: 'written' | 'committed'): StoredRow[] =>
+  rowsInFiles((name) => folder.get(name)?.content ?? new Uint8Array(), batches);
 
 const isCounted = ([key]: StoredRow): boolean => !key.startsWith(FLUSHES.prefix);
 
@@ -44,8 +44,14 @@ export function areReadable(
   return rows.filter(isCounted).every(([key, row]) => versions.some((one) => one.get(key) === row));
 }
 
+/** A batch that a crash has interrupted was not acknowledged, so it may return or not. */
+export type States = Readonly<Record<'written' | 'committed', readonly StoredRow[]>>;
+
 /** The rows of a machine's databases before its sectors went bad, until it is ready. */
-export const rowsBeforeDamage = new WeakMap<Machine, ReadonlyMap<Name, readonly StoredRow[]>>();
+export const rowsBeforeDamage = new WeakMap<Machine, ReadonlyMap<Name, States>>();
+
+const flushOf = (rows: readonly StoredRow[]): string | undefined =>
+  rows.find((row) => !isCounted(row))?.[0];
 
 export function readableRows(run: Run): Observer {
   return {
@@ -54,8 +60,9 @@ export function readableRows(run: Run): Observer {
       const name = /\/(om|scm|datanode)(\.staged)?\/(db|index)\.incoming$/.exec(from)?.[1] as Name;
       const before = rowsBeforeDamage.get(machine)?.get(name);
       if (before === undefined) return;
-      const wanted = new Map(before.filter(isCounted));
-      const found = new Map(rowsIn(folderAt(...machine.locate(to))).filter(isCounted));
+      const rows = rowsIn(folderAt(...machine.locate(to)));
+      const state = flushOf(rows) === flushOf(before.written) ? before.written : before.committed;
+      const [wanted, found] = [new Map(state.filter(isCounted)), new Map(rows.filter(isCounted))];
       // An earlier state gets the rest from the log, which other invariants check.
       if (found.get(APPLIED.prefix) !== wanted.get(APPLIED.prefix)) return;
       run.reach('damaged database rebuilt');

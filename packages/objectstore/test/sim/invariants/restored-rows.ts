@@ -43,7 +43,7 @@ function backedUpRows(machine: Machine, service: string): StoredRow[] {
   const [path, , tree] = newest;
   if (path.endsWith('/header')) {
     const fileOf = (name: string) => tree.file(path.replace(/header$/, `${service}/${name}`));
-    return rowsInFiles((name) => Buffer.from(fileOf(name).content).toString());
+    return rowsInFiles((name) => fileOf(name).content);
   }
   const bytes = Buffer.from(newest[1].content);
   const rows: StoredRow[] = [];
