@@ -3,6 +3,7 @@
 import { crc32c } from '@node-rs/crc32';
 import { SimFolder, SimInode } from 'kontiki/internal/simulator';
 import { RECORD_HEADER_BYTES } from '#src/datanode/storage/pack-records.js';
+import { SECTOR_BYTES } from '../world/bad-sectors.js';
 import type { Machine } from '../world/machine.js';
 import type { Volume } from '../world/volume.js';
 import type { Block } from './ledger.js';
@@ -48,9 +49,17 @@ export function holds(
     at = pack.indexOf(bytes, at + 1)
   ) {
     const header = pack.subarray(at - RECORD_HEADER_BYTES, at);
-    if (isHeaderOf(localId, bytes.length, header) && endsWell(at)) return true;
+    const isOwn = isHeaderOf(localId, bytes.length, header) || hasLostHeader(pack, at);
+    if (isOwn && endsWell(at)) return true;
   }
   return false;
+}
+
+/** A bad sector may have taken the header and none of the bytes, which their row still finds. */
+function hasLostHeader(pack: Buffer, at: number): boolean {
+  const start = SECTOR_BYTES * Math.floor((at - RECORD_HEADER_BYTES) / SECTOR_BYTES);
+  const end = start + SECTOR_BYTES;
+  return end <= at && pack.subarray(start, end).every((byte) => byte === 0);
 }
 
 /**
