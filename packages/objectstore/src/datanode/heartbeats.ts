@@ -63,6 +63,7 @@ export class Heartbeats {
   readonly #startId: string;
   readonly #reporter: ReplicaReporter;
   #term = 0;
+  #serial = 0;
   #failures = 0;
   #hasNews = false;
   /** Undefined while a heartbeat is in flight. */
@@ -171,6 +172,7 @@ export class Heartbeats {
       ...(this.#deps.raisesReplicas && { raisesReplicas: true }),
       ...(zone !== undefined && { zone }),
       startId: this.#startId,
+      serial: ++this.#serial,
       disks: containers.disks.all.map((disk) => containers.reportOf(disk)),
       pipelines: pipelines.reports,
       ...this.#reporter.take(),

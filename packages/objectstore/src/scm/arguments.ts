@@ -95,6 +95,7 @@ const heartbeat = v.object({
   knowsShards: flag,
   zone: v.optional(v.pipe(v.string(), v.regex(ZONE_PATTERN))),
   startId: text,
+  serial: v.optional(count),
   disks: list(disk, 1024),
   pipelines: list(
     v.object({

@@ -279,6 +279,21 @@ test('a new leader locates a closed container only after a report', () => {
   assert.deepEqual(locate()[2], cluster.nodes[0]!.ref);
 });
 
+test('a heartbeat that a later one has overtaken brings no replica back', () => {
+  const cluster = filled(3, 3);
+  const node = cluster.nodes[0]!;
+  const isCounted = () => cluster.scm.cluster.nodes.get(node.ref.id)!.replicas.has(1);
+  node.restart();
+  const late = { ...node.heartbeat(), serial: 1 };
+  node.replicas.delete(1);
+  cluster.scm.heartbeat({ ...node.heartbeat(), serial: 2 });
+  assert.deepEqual(cluster.scm.heartbeat(late).commands, []);
+  assert.equal(isCounted(), false);
+  // A new process counts from the beginning.
+  cluster.scm.heartbeat({ ...late, startId: 'next' });
+  assert.equal(isCounted(), true);
+});
+
 test('an unknown replica is kept, and its id is not used again', () => {
   const cluster = filled(1, 1);
   const node = cluster.nodes[0]!;

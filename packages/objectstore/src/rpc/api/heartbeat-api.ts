@@ -156,6 +156,8 @@ export interface Heartbeat {
   readonly zone?: string;
   /** An id that changes with each startup of the datanode. */
   readonly startId: string;
+  /** Counts the heartbeats since that startup. Release 0.4.0 and earlier ones do not send it. */
+  readonly serial?: number;
   readonly disks: readonly DiskReport[];
   /** All pipelines of the datanode, in every heartbeat. */
   readonly pipelines: readonly PipelineReport[];

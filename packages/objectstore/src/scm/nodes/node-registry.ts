@@ -35,10 +35,16 @@ export class NodeRegistry {
     this.#removed = new Map(removed.map(({ id, startId }) => [id, startId]));
   }
 
-  /** Takes in a heartbeat. Undefined if its sender was removed from the cluster. */
+  /**
+   * Takes in a heartbeat. Undefined if its sender was removed from the cluster, or if a later one
+   * has overtaken it: it would bring back replicas that were deleted since (spec: O-174).
+   */
   receive(heartbeat: Heartbeat): NodeState | undefined {
     const cluster = this.#cluster;
     if (this.#removed.get(heartbeat.node.id) === heartbeat.startId) return undefined;
+    const { startId, serial = 0 } = heartbeat;
+    const known = cluster.nodes.get(heartbeat.node.id);
+    if (known?.startId === startId && serial > 0 && serial < known.serial) return undefined;
     const node = this.#register(heartbeat);
     if (node.startId !== heartbeat.startId) {
       this.#setReported(node, false);
@@ -49,7 +55,8 @@ export class NodeRegistry {
     if (zone !== undefined && zone !== node.row.zone) cluster.updateNode(node, { zone });
     node.level = heartbeat.level ?? 1;
     node.knowsShards = heartbeat.knowsShards === true;
-    node.startId = heartbeat.startId;
+    node.startId = startId;
+    node.serial = serial;
     node.heardAtMs = cluster.nowMs;
     if (!isLive(node)) node.returnedAtMs = cluster.nowMs;
     this.#setLiveness(node, 'responsive');

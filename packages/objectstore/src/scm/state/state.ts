@@ -34,6 +34,8 @@ export class NodeState {
   hasReported = false;
   /** Absent until this leader hears from the node. */
   startId: string | undefined;
+  /** The `serial` of the latest heartbeat of that process. */
+  serial = 0;
   /** The last heartbeat, or else the start of this leadership. */
   heardAtMs: number;
   /** When the node last started or came back. */
