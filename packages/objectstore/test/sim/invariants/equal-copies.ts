@@ -7,9 +7,15 @@ import type { Run } from '../run.js';
 import type { Machine } from '../world/machine.js';
 import { endOfLog } from './reconciled-logs.js';
 
-/** The copies that no fault has changed. The node may be about to drop any other. */
-const intactCopiesOf = (machine: Machine): string[] =>
-  machine.isDoomed ? [] : machine.copies.filter((one) => !machine.locate(one)[0].hasLostMetadata);
+/** The copies that no fault has changed or pulled. The node may be about to drop any other. */
+function intactCopiesOf(machine: Machine): string[] {
+  const isIntact = (path: string): boolean => {
+    const [volume] = machine.locate(path);
+    const isPulled = volume === machine.root && volume.hasFailed && !machine.has(path);
+    return !volume.hasLostMetadata && !isPulled;
+  };
+  return machine.isDoomed ? [] : machine.copies.filter(isIntact);
+}
 
 export function equalCopies(run: Run): Observer {
   return {
