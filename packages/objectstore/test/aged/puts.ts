@@ -6,8 +6,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { CreateBucketCommand, PutObjectCommand, type S3Client } from '@aws-sdk/client-s3';
 import { eventually } from 'kontiki/testing';
 import { reservePorts } from '#src/node/ports.js';
-import { BUCKET, CREDENTIALS, Machine, s3ClientOf } from '../drives/machine.js';
+import { BUCKET, CREDENTIALS, Machine, s3ClientOf, settingFlags } from '../drives/machine.js';
 import type { Drive } from '../drives/shared.js';
+import { NO_TIMED_BACKUP } from './aged-node.js';
 import { inParallel } from './shape.js';
 import type { Figures } from './table.js';
 import { driveCostOf } from './usage.js';
@@ -62,7 +63,8 @@ async function measure(s3: S3Client, drives: readonly Drive[], seconds: number):
 
 export async function putsOfKontiki(drives: readonly Drive[], seconds: number): Promise<Figures> {
   await using machine = await Machine.on(drives.map(({ folder }) => folder));
-  await machine.start();
+  // The first backup would fall into the minute of the lone PUTs, and has a row of its own.
+  await machine.start(settingFlags(NO_TIMED_BACKUP));
   return await measure(machine.s3, drives, seconds);
 }
 
