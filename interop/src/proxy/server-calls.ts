@@ -32,7 +32,11 @@ function nameOf({ phase, method, server, request, replies }: Call): string | und
     return `${kind} for a vote of ${candidate}`;
   }
   if (method !== 'appendEntries') return method;
-  if (valueAt(reply, 'result') === 'INCONSISTENCY') return `refused by ${server}`;
+  if (valueAt(reply, 'result') === 'INCONSISTENCY') {
+    // Between two Ratis servers, a heartbeat reaches a restarted follower before its snapshot only
+    // in some runs. The phase `conflict` compares a rejection that always takes place.
+    return phase === 'snapshot' ? undefined : `refused by ${server}`;
+  }
   const entries = valueAt(request, 'entries');
   if (entries === undefined) return phase === 'silence' ? `heartbeat to ${server}` : undefined;
   const indices = (entries as readonly Value[]).map((entry) => valueAt(entry, 'index') ?? 0);
