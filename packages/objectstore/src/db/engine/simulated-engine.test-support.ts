@@ -319,6 +319,28 @@ export function salvageLines(bytes: Buffer): unknown[] {
   });
 }
 
+/**
+ * The latest generation that has a batch, or else the latest one. A crash can leave two of them:
+ * a compaction may not have been committed, or its removal of the former files may not be durable.
+ */
+async function generationInUse(
+  directory: string,
+  names: readonly string[],
+  files: DamagedFiles,
+): Promise<number> {
+  const generations = names
+    .flatMap((name) => /^rows-(\d+)$/.exec(name)?.[1] ?? [])
+    .map(Number)
+    .filter((one) => one === 0 || names.includes(`rows-${one}.table`))
+    .sort((a, b) => b - a);
+  if (generations.length > 1) {
+    for (const one of generations) {
+      if ((await files.sizeOf(`${directory}/rows-${one}`)) > 0) return one;
+    }
+  }
+  return generations[0] ?? 0;
+}
+
 async function salvage(directory: string, files: DamagedFiles): Promise<DatabaseFiles> {
   const linesOf = async (name: string, sizeBytes?: number) => {
     const path = `${directory}/${name}`;
@@ -328,9 +350,7 @@ async function salvage(directory: string, files: DamagedFiles): Promise<Database
   };
   const [head] = (await linesOf('head')) as [Head?];
   const names = await namesIn(files.fs, directory);
-  const logs = names.flatMap((name) => /^rows-(\d+)$/.exec(name)?.[1] ?? []).map(Number);
-  // A compaction removes the files of the generation before it last.
-  const generation = head?.generation ?? (logs.length > 0 ? Math.min(...logs) : 0);
+  const generation = head?.generation ?? (await generationInUse(directory, names, files));
   const storeOf = async (
     name: string,
     sizes: readonly (number | undefined)[],
