@@ -320,25 +320,22 @@ export function salvageLines(bytes: Buffer): unknown[] {
 }
 
 /**
- * The latest generation that has a batch, or else the latest one. A crash can leave two of them:
- * a compaction may not have been committed, or its removal of the former files may not be durable.
+ * The generation whose files have the rows. A crash can leave two: a compaction may not have been
+ * committed, or its removal of the former files may not be durable. If the head is lost, this is
+ * the latest generation that has a batch, or else the latest one.
  */
-async function generationInUse(
-  directory: string,
+export function generationInUse(
+  head: unknown,
   names: readonly string[],
-  files: DamagedFiles,
-): Promise<number> {
+  isEmpty: (name: string) => boolean,
+): number {
+  if (head !== undefined) return (head as Head).generation;
   const generations = names
     .flatMap((name) => /^rows-(\d+)$/.exec(name)?.[1] ?? [])
     .map(Number)
     .filter((one) => one === 0 || names.includes(`rows-${one}.table`))
     .sort((a, b) => b - a);
-  if (generations.length > 1) {
-    for (const one of generations) {
-      if ((await files.sizeOf(`${directory}/rows-${one}`)) > 0) return one;
-    }
-  }
-  return generations[0] ?? 0;
+  return generations.find((one) => !isEmpty(`rows-${one}`)) ?? generations[0] ?? 0;
 }
 
 async function salvage(directory: string, files: DamagedFiles): Promise<DatabaseFiles> {
@@ -350,7 +347,11 @@ async function salvage(directory: string, files: DamagedFiles): Promise<Database
   };
   const [head] = (await linesOf('head')) as [Head?];
   const names = await namesIn(files.fs, directory);
-  const generation = head?.generation ?? (await generationInUse(directory, names, files));
+  const empty = new Set<string>();
+  for (const name of head === undefined ? names.filter((one) => /^rows-\d+$/.test(one)) : []) {
+    if ((await files.sizeOf(`${directory}/${name}`)) === 0) empty.add(name);
+  }
+  const generation = generationInUse(head, names, (name) => empty.has(name));
   const storeOf = async (
     name: string,
     sizes: readonly (number | undefined)[],

@@ -3,7 +3,11 @@
  * them back, and nothing else (O-137). The bytes on the disks decide what is readable.
  */
 import { SimInode } from 'kontiki/internal/simulator';
-import { rowsInFiles, salvageLines } from '#src/db/engine/simulated-engine.test-support.js';
+import {
+  generationInUse,
+  rowsInFiles,
+  salvageLines,
+} from '#src/db/engine/simulated-engine.test-support.js';
 import type { StoredRow } from '#src/db/engine/types.js';
 import { FLUSHES } from '#src/db/flushes.js';
 import { APPLIED } from '#src/db/positions.js';
@@ -29,16 +33,23 @@ export const rowsIn = (folder: Folder, batches?: 'written' | 'committed'): Store
 
 const isCounted = ([key]: StoredRow): boolean => !key.startsWith(FLUSHES.prefix);
 
-/** Whether each row is the last readable version of its key in one of the folders. */
+/**
+ * Whether each row is the last readable version of its key in one of the folders. Files that a
+ * compaction has removed do not count, although a power failure may have brought them back.
+ */
 export function areReadable(
   rows: readonly StoredRow[],
   folders: readonly Folder[],
   contentOf: (file: SimInode) => Buffer,
 ): boolean {
   const versions = folders.map((folder) => {
-    const names = [...folder.keys()].filter((name) => /^rows-\d+(\.table)?$/.test(name));
-    names.sort((a, b) => b.length - a.length);
-    const lines = names.flatMap((name) => salvageLines(contentOf(folder.get(name) as SimInode)));
+    const linesOf = (name: string): unknown[] => {
+      const file = folder.get(name);
+      return file === undefined ? [] : salvageLines(contentOf(file));
+    };
+    const isEmpty = (name: string): boolean => folder.get(name)?.sizeBytes === 0;
+    const generation = generationInUse(linesOf('head')[0], [...folder.keys()], isEmpty);
+    const lines = [`rows-${generation}.table`, `rows-${generation}`].flatMap(linesOf);
     return new Map(lines.flatMap((line) => (line as StoredRow[] | undefined) ?? []));
   });
   return rows.filter(isCounted).every(([key, row]) => versions.some((one) => one.get(key) === row));
