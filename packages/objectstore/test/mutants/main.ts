@@ -27,6 +27,8 @@ interface Options {
 const FEW_MUTANTS = 2;
 
 const passed = passedList();
+/** Each has found a fault of the store or of the simulator, so it fails the command. */
+const failingSeeds: string[] = [];
 const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
 function wholeNumber(text: string): number {
@@ -96,6 +98,7 @@ async function trySeed(
   }
   if (control?.violation !== undefined) {
     print(`${name} fails without a mutant: ${control.violation.message}`);
+    failingSeeds.push(name);
   }
   return found;
 }
@@ -118,7 +121,8 @@ async function search(mutants: readonly Mutant[], options: Options): Promise<boo
     print(`${survived === 0 ? 'never reached' : `survived ${survived}`}: ${title}`);
   }
   print(`${mutants.length - alive.length} of ${mutants.length} found by the simulator`);
-  return alive.length === 0;
+  if (failingSeeds.length > 0) print(`failed without a mutant: ${failingSeeds.join(', ')}`);
+  return alive.length === 0 && failingSeeds.length === 0;
 }
 
 /** The tests that have passed without a mutant. Several mutants may name the same one. */
