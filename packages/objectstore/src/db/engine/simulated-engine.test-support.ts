@@ -10,22 +10,25 @@
  */
 
 import { fail } from 'node:assert/strict';
-import { createHash } from 'node:crypto';
 import type { VirtualFileSystem } from 'kontiki';
-import sortedBtree from 'sorted-btree';
-import { namesIn } from '../../common/files.js';
 import { tryLink } from '../../rpc/file-system.js';
 import { corruption } from '../records.js';
-import type { DamagedFiles } from '../salvage/damaged-files.js';
-import {
-  type DatabaseFiles,
-  END,
-  gapLayer,
-  type Layer,
-  layerOf,
-  type StoreFiles,
-} from '../salvage/layers.js';
 import { witnessBatchOf } from './level/witnessed-rows.js';
+import {
+  apply,
+  blocksOf,
+  CHECKSUM_DIGITS,
+  type Change,
+  checksumOf,
+  filesOf,
+  type Head,
+  headLine,
+  line,
+  newTree,
+  type Tree,
+  WITNESS,
+} from './simulated-files.test-support.js';
+import { salvage } from './simulated-salvage.test-support.js';
 import type {
   Batch,
   InstanceEngine,
@@ -36,25 +39,6 @@ import type {
   StoredSnapshot,
 } from './types.js';
 
-const Tree = sortedBtree.default<string, string>;
-type Tree = InstanceType<typeof Tree>;
-const newTree = (): Tree => new Tree(undefined, (a, b) => (a < b ? -1 : a > b ? 1 : 0));
-
-interface Head {
-  readonly generation: number;
-  readonly sizeBytes: number;
-  readonly tableBytes: number;
-  /** The same two sizes of the witness. */
-  readonly witness?: readonly [sizeBytes: number, tableBytes: number];
-}
-
-type Change = [key: string, record?: string | null | undefined];
-
-const WITNESS = '.witness';
-const CHECKSUM_DIGITS = 8;
-const HEAD_CHARACTERS = 64;
-const WITNESSED_HEAD_CHARACTERS = 96;
-const BLOCK_ROWS = 4;
 const PAGE_CHARACTERS = 512 * 1024;
 
 /**
@@ -286,134 +270,3 @@ class SimulatedRows implements StoredRows {
     return result;
   }
 }
-
-function filesOf({ generation, sizeBytes, tableBytes, witness }: Head) {
-  const pair = (name: string, logBytes: number, ownTableBytes: number) => {
-    const log = { name, sizeBytes: logBytes, isTable: false };
-    const table = { name: `${name}.table`, sizeBytes: ownTableBytes, isTable: true };
-    return generation === 0 ? [log] : [table, log];
-  };
-  const name = `rows-${generation}`;
-  return [
-    ...pair(name, sizeBytes, tableBytes),
-    ...(witness ? pair(name + WITNESS, ...witness) : []),
-  ];
-}
-
-function blocksOf(rows: readonly Change[]): Buffer {
-  const blocks: Buffer[] = [];
-  for (let at = 0; at < rows.length; at += BLOCK_ROWS) {
-    blocks.push(line(JSON.stringify(rows.slice(at, at + BLOCK_ROWS))));
-  }
-  return Buffer.concat(blocks);
-}
-
-/** The content of each intact line, and undefined in place of any others. */
-export function salvageLines(bytes: Buffer): unknown[] {
-  // A bad sector may have taken the end of the line before.
-  const lines = bytes.toString().split(/\n|\0(?!\0)/);
-  if (lines.at(-1) === '') lines.pop();
-  return lines.map((one) => {
-    const text = one.slice(CHECKSUM_DIGITS);
-    return one.startsWith(checksumOf(text)) ? JSON.parse(text) : undefined;
-  });
-}
-
-/**
- * The generation whose files have the rows. A crash can leave two: a compaction may not have been
- * committed, or its removal of the former files may not be durable. If the head is lost, this is
- * the latest generation that has a batch, or else the latest one.
- */
-export function generationInUse(
-  head: unknown,
-  names: readonly string[],
-  isEmpty: (name: string) => boolean,
-): number {
-  if (head !== undefined) return (head as Head).generation;
-  const generations = names
-    .flatMap((name) => /^rows-(\d+)$/.exec(name)?.[1] ?? [])
-    .map(Number)
-    .filter((one) => one === 0 || names.includes(`rows-${one}.table`))
-    .sort((a, b) => b - a);
-  return generations.find((one) => !isEmpty(`rows-${one}`)) ?? generations[0] ?? 0;
-}
-
-async function salvage(directory: string, files: DamagedFiles): Promise<DatabaseFiles> {
-  const linesOf = async (name: string, sizeBytes?: number) => {
-    const path = `${directory}/${name}`;
-    const lines = salvageLines(await files.read(path, 0, sizeBytes ?? (await files.sizeOf(path))));
-    if (lines.includes(undefined)) files.note(path, 'fails its checksum');
-    return lines;
-  };
-  const [head] = (await linesOf('head')) as [Head?];
-  const names = await namesIn(files.fs, directory);
-  const empty = new Set<string>();
-  for (const name of head === undefined ? names.filter((one) => /^rows-\d+$/.test(one)) : []) {
-    if ((await files.sizeOf(`${directory}/${name}`)) === 0) empty.add(name);
-  }
-  const generation = generationInUse(head, names, (name) => empty.has(name));
-  const storeOf = async (
-    name: string,
-    sizes: readonly (number | undefined)[],
-  ): Promise<StoreFiles> => {
-    const batchesOf = async (...file: Parameters<typeof linesOf>) =>
-      (await linesOf(...file)).map((one) => {
-        const changes = (one as Change[] | undefined)?.map(
-          ([key, row]) => [key, row ?? undefined] as const,
-        );
-        return changes && new Map(changes);
-      });
-    const blocks = generation === 0 ? [] : await batchesOf(`${name}.table`, sizes[1]);
-    const tables: Layer[] = generation > 0 && blocks.length === 0 ? [gapLayer(0)] : [];
-    let from = '';
-    for (const [n, block] of blocks.entries()) {
-      const [next = END] = blocks.slice(n).find(Boolean)?.keys() ?? [];
-      const end = block ? `${[...block.keys()].at(-1)}\0` : next;
-      if (from < end)
-        tables.push(block ? { ...layerOf(0, block), from, end } : gapLayer(0, from, end));
-      from = end;
-    }
-    const isMissing = !names.includes(name);
-    return { tables, batches: isMissing ? [undefined] : await batchesOf(name, sizes[0]) };
-  };
-  const name = `rows-${generation}`;
-  const rows = await storeOf(name, [head?.sizeBytes, head?.tableBytes]);
-  if (!names.includes(name + WITNESS)) return { rows };
-  return { rows, witness: await storeOf(name + WITNESS, head?.witness ?? []) };
-}
-
-/**
- * The rows of a closed database, from the bytes of its files. A crash may have left a last batch
- * that is `written`, and not `committed` by the head.
- */
-export function rowsInFiles(
-  bytesOf: (name: string) => Uint8Array,
-  batches: 'written' | 'committed' = 'written',
-): StoredRow[] {
-  const linesOf = (name: string, sizeBytes?: number) =>
-    Buffer.from(bytesOf(name).subarray(0, batches === 'committed' ? sizeBytes : undefined))
-      .toString()
-      .split('\n')
-      .slice(0, -1)
-      .map((one) => JSON.parse(one.slice(CHECKSUM_DIGITS)));
-  const tree = newTree();
-  for (const { name, sizeBytes } of filesOf({ ...linesOf('head')[0], witness: undefined })) {
-    for (const batch of linesOf(name, sizeBytes)) apply(tree, batch);
-  }
-  return tree.toArray();
-}
-
-function apply(tree: Tree, changes: Iterable<Change>): void {
-  for (const [key, record] of changes) {
-    if (typeof record === 'string') tree.set(key, record);
-    else tree.delete(key);
-  }
-}
-
-function checksumOf(text: string): string {
-  return createHash('sha1').update(text).digest('hex').slice(0, CHECKSUM_DIGITS);
-}
-
-const line = (text: string): Buffer => Buffer.from(`${checksumOf(text)}${text}\n`);
-const headLine = (head: Head): Buffer =>
-  line(JSON.stringify(head).padEnd(head.witness ? WITNESSED_HEAD_CHARACTERS : HEAD_CHARACTERS));

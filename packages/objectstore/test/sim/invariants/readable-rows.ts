@@ -3,11 +3,8 @@
  * them back, and nothing else (O-137). The bytes on the disks decide what is readable.
  */
 import { SimInode } from 'kontiki/internal/simulator';
-import {
-  generationInUse,
-  rowsInFiles,
-  salvageLines,
-} from '#src/db/engine/simulated-engine.test-support.js';
+import { rowsInFiles, salvageLines } from '#src/db/engine/simulated-files.test-support.js';
+import { generationInUse } from '#src/db/engine/simulated-salvage.test-support.js';
 import type { StoredRow } from '#src/db/engine/types.js';
 import { FLUSHES } from '#src/db/flushes.js';
 import { APPLIED } from '#src/db/positions.js';

@@ -4,7 +4,8 @@
  * missed by a client.
  */
 import { inflateRawSync } from 'node:zlib';
-import { everyRowOf, recordOf, rowsInFiles } from '#src/db/engine/simulated-engine.test-support.js';
+import { everyRowOf, recordOf } from '#src/db/engine/simulated-engine.test-support.js';
+import { rowsInFiles } from '#src/db/engine/simulated-files.test-support.js';
 import type { StoredRow, StoredRows } from '#src/db/engine/types.js';
 import { FLUSHES } from '#src/db/flushes.js';
 import { FORMAT } from '#src/db/format.js';
