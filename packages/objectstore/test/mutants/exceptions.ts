@@ -20,6 +20,8 @@ export type NamedTest = readonly [source: string, title: string, sizes?: 'small 
 export interface Exception {
   /** How the mutant's title begins, without its line number. */
   readonly mutant: string;
+  /** How many mutants have such a title, if one function has the same call several times. */
+  readonly count?: number;
   readonly reason: string;
   /** Finds it instead. Only a mutant that changes nothing that can be observed has neither. */
   readonly test?: NamedTest;
@@ -322,14 +324,17 @@ const EXCEPTIONS = [
   ...READ_EXCEPTIONS,
 ];
 
-/** Throws for an exception that does not name exactly one of all mutants. */
+/** Throws for an exception that names more or fewer mutants than it says. */
 export function exceptionsAmong(mutants: readonly Mutant[]): Map<Mutant, Exception> {
   return new Map(
-    EXCEPTIONS.map((exception) => {
+    EXCEPTIONS.flatMap((exception) => {
       const isNamed = ({ title }: Mutant) => title.replace(/:\d+/, '').startsWith(exception.mutant);
-      const [mutant, ...others] = mutants.filter(isNamed);
-      if (mutant !== undefined && others.length === 0) return [mutant, exception];
-      throw new Error(`exceptions.ts must name exactly one mutant with: ${exception.mutant}`);
+      const named = mutants.filter(isNamed);
+      const { count = 1 } = exception;
+      if (named.length === count) return named.map((mutant) => [mutant, exception] as const);
+      throw new Error(
+        `exceptions.ts names ${named.length} mutants, not ${count}, with: ${exception.mutant}`,
+      );
     }),
   );
 }

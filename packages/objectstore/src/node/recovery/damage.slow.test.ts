@@ -232,9 +232,9 @@ test('restore takes each entry of a log from the copy in which it is readable', 
 });
 
 /** A machine on which each read of the matching files fails. */
-function unableToRead(pattern: RegExp) {
+function unableToRead(pattern: RegExp, code = 'EIO') {
   const platform = machinePlatform();
-  const codeFor = (path: string) => (pattern.test(path) ? 'EIO' : undefined);
+  const codeFor = (path: string) => (pattern.test(path) ? code : undefined);
   return { ...platform, fileSystem: failingReads(platform.fileSystem, codeFor) };
 }
 
@@ -248,6 +248,37 @@ test('restore names the packs that it cannot read, and keeps their rows (O-137d)
   assert.match(warnings.join(), /containers\/\d+\/\d+\.pack cannot be read \(EIO/);
   await node.start();
   assert.deepEqual(await node.lost(), []);
+});
+
+/** A stopped node with one disk, whose block index is lost and has a backup. */
+async function withoutIndex() {
+  const node = await setUp(SHORT_LOG, false);
+  await node.fill('early', 5);
+  await node.client().admin.backUpToDisks();
+  await node.stop();
+  node.remove('datanode/index');
+  return node;
+}
+
+const PIPELINE_LOGS = /\/datanode\/raft\/.*\/log_/;
+
+test("a denied read of a pipeline's log ends a restore, and a bad sector is named", async () => {
+  await using node = await withoutIndex();
+  await assert.rejects(node.restore(unableToRead(PIPELINE_LOGS, 'EACCES')), /EACCES/);
+  const { warnings } = await node.restore(unableToRead(PIPELINE_LOGS));
+  assert.match(warnings.join(), /datanode\/raft\/\S+ cannot be read \(EIO.*run `fsck`/);
+  await node.start();
+  assert.deepEqual(await node.lost(), []);
+});
+
+test('restore drops a pipeline whose log is gone (O-137e)', async () => {
+  await using node = await withoutIndex();
+  node.remove('datanode/raft');
+  await node.restore();
+  const { client } = await node.start();
+  assert.deepEqual(await node.lost(), []);
+  await client.put('data', 'later', 'text');
+  assert.deepEqual((await client.admin.fsck()).problems, []);
 });
 
 test('restore does without a dead drive that no --disk names (O-137d)', async () => {

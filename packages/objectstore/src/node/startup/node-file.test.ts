@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { NULL_LOGGER, nodeRuntime } from 'kontiki';
@@ -55,4 +55,27 @@ test('a first start fsyncs the folders that a killed one has made', async (t) =>
   lossy.intercept = (_operation, path) => void unsynced.delete(path);
   await (await open()).close();
   assert.deepEqual([...unsynced], []);
+});
+
+test('the folders of a swap that has failed stay, and the next start finishes it', async (t) => {
+  const path = mkdtempSync(join(tmpdir(), 'kontiki-node-file-'));
+  t.after(() => rmSync(path, { recursive: true }));
+  const lossy = new LossyFileSystem();
+  const id = '0b7f6a52-3c1d-4e8a-9f20-5d6c7b8a9e01';
+  const record = { id, address: '127.0.0.1:9854', roles: ['om'], startedRoles: [] } as const;
+  const first = await openOn(lossy, path);
+  await first.save({ ...record, isSetUp: true });
+  for (const name of ['om', 'om.staged']) {
+    mkdirSync(join(path, name));
+    writeFileSync(join(path, name, 'rows'), name);
+  }
+  lossy.intercept = () => {
+    if (!existsSync(join(path, 'om'))) throw new Error('refused');
+  };
+  await assert.rejects(first.swap({ ...record, isSetUp: true }, ['om']), /refused/);
+  lossy.intercept = () => undefined;
+  await first.discardStaged();
+  await first.close();
+  await (await openOn(lossy, path)).close();
+  assert.equal(readFileSync(join(path, 'om', 'rows'), 'utf8'), 'om.staged');
 });

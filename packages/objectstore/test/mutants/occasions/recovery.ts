@@ -38,6 +38,11 @@ export const RECOVERY_OCCASIONS: readonly Occasion[] = [
     shape: { ...ONE, joiners: 1 },
   },
   {
+    title: /^rule fsck names no lost key/,
+    faults: thrice('flipped bit in a block'),
+    shape: { ...ONE, clients: 2, operations: ['put'] },
+  },
+  {
     title: /^rule fsck names no lost part/,
     faults: ['return to an old backup'],
     shape: {
@@ -48,7 +53,7 @@ export const RECOVERY_OCCASIONS: readonly Occasion[] = [
     },
   },
   {
-    title: /^guard .* discardStaged:|^rule a (recovery|restored OM)/,
+    title: /^rule a (recovery|restored OM)/,
     faults: ['recovery from one member'],
     shape: ONE,
   },
