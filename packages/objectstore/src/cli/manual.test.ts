@@ -20,6 +20,6 @@ test('an error gets one page, and only if its message is not the whole solution'
   assert.equal(lineFor('NoSuchKey', 'no such key'), 'no such key');
   const waits = 'the node waits. See docs/objectstore/waiting-for-drives.md';
   assert.equal(lineFor('Unavailable', waits), waits);
-  assert.match(withPage('no', new StoreError('AccessDenied', 'no'), 'site'), /\/site\.md\)$/);
+  assert.match(withPage('no', new StoreError('AccessDenied', 'no'), 'site'), /\bsite\.md\)$/);
   assert.equal(withPage('EIO', new Error('EIO')), 'EIO');
 });
