@@ -46,7 +46,7 @@ export function withDefaults<Settings extends object>(
     const isNegative = typeof value === 'number' && !(value >= 0);
     if ((type !== 'undefined' && typeof value !== type) || isNegative) {
       const unit = key.endsWith('Ms') ? ', in milliseconds' : '';
-      const wanted = type === 'number' ? `a number from 0${unit}` : `a ${type}`;
+      const wanted = type === 'number' ? `a number of at least 0${unit}` : `a ${type}`;
       throw new StoreError('InvalidConfiguration', `the setting ${name}.${key} must be ${wanted}`);
     }
   }

@@ -23,7 +23,7 @@ function settingsOf(given: Partial<DatanodeSettings> | undefined): DatanodeSetti
     const value = settings[name as keyof DatanodeSettings];
     const least = OPTIONAL_AMOUNTS.has(name) ? 0 : 1;
     if (typeof value === typeof usual && (typeof value === 'boolean' || value >= least)) continue;
-    const wanted = typeof usual === 'boolean' ? 'true or false' : `a number from ${least}`;
+    const wanted = typeof usual === 'boolean' ? 'true or false' : `a number of at least ${least}`;
     const text = `the datanode setting ${name} must be ${wanted}, not ${value}`;
     throw new StoreError('InvalidConfiguration', text);
   }

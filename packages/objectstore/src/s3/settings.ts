@@ -52,7 +52,10 @@ export interface S3Settings {
   readonly maxListeners?: number;
   /** How often a transfer or a listener is checked against the present keys and policies. */
   readonly recheckMs?: number;
-  /** Objects up to this size, 60 KiB at most, are committed with their bytes. 0 turns that off. */
+  /**
+   * Objects up to this size are committed with their bytes. 0 turns that off, and a value above
+   * 60 KiB counts as 60 KiB.
+   */
   readonly inlineBytes?: number;
   /**
    * The most threads that serve S3 in place of the main thread, up to 64. They start under load.
@@ -63,7 +66,10 @@ export interface S3Settings {
   readonly minThreads?: number;
   /** The interval at which the load of each thread is measured, from 10 to 60,000. */
   readonly threadCheckMs?: number;
-  /** A thread that has not answered for this long is replaced. At least `threadCheckMs`. */
+  /**
+   * A thread that has not answered for this long is replaced, and its connections are lost. At
+   * least `threadCheckMs`. A value below a few seconds also ends threads that are merely busy.
+   */
   readonly threadTimeoutMs?: number;
 }
 
@@ -114,6 +120,9 @@ export function s3SettingsOf(given: Partial<S3Settings> | undefined): Required<S
   if (threadCheckMs < MIN_THREAD_CHECK_MS || threadCheckMs > MAX_THREAD_CHECK_MS) {
     throw refuse('threadCheckMs', `from ${MIN_THREAD_CHECK_MS} to ${MAX_THREAD_CHECK_MS}`);
   }
-  if (threadTimeoutMs < threadCheckMs) throw refuse('threadTimeoutMs', 'at least s3.threadCheckMs');
+  if (threadTimeoutMs < threadCheckMs) {
+    const values = `which is ${threadCheckMs}, but is ${threadTimeoutMs}`;
+    throw refuse('threadTimeoutMs', `at least s3.threadCheckMs, ${values}`);
+  }
   return settings;
 }

@@ -158,7 +158,7 @@ function printFsck(report: FsckReport, isQuick: boolean, isCoded: boolean): void
   for (const key of report.recordedLosses ?? []) printLine(`recorded as lost: ${nameOf(key)}`);
   printLine(
     `Checked ${blocks} blocks (${sizeText(bytes)}) in ${containers} containers; ` +
-      `${pendingBlocks} more are being written or deleted.`,
+      `${pendingBlocks} more are being written, or wait for their deletion.`,
   );
   if (report.isHealthy) {
     const copies =

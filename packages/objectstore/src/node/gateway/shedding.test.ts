@@ -23,5 +23,6 @@ describe('the gateway threads', () => {
     for (const threads of [1.5, 65]) assert.throws(() => s3SettingsOf({ threads }), { message });
     assert.throws(() => s3SettingsOf({ threadCheckMs: 0 }), /s3.threadCheckMs must be from 10/);
     assert.throws(() => s3SettingsOf({ threadTimeoutMs: 0 }), /must be at least s3.threadCheckMs/);
+    assert.throws(() => s3SettingsOf({ threadCheckMs: 60_000 }), /which is 60000, but is 30000/);
   });
 });

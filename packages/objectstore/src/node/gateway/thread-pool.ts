@@ -124,7 +124,8 @@ export class ThreadPool {
       const timeoutMs = Math.max(threadTimeoutMs, link.state === 'starting' ? START_TIMEOUT_MS : 0);
       const checksMax = Math.ceil(timeoutMs / threadCheckMs);
       if (link.state !== 'ended' && link.missedChecks >= checksMax) {
-        link.end(new Error(`it has not answered for ${durationText(timeoutMs)}`));
+        const limit = `s3.threadTimeoutMs is ${threadTimeoutMs}`;
+        link.end(new Error(`it has not answered for ${durationText(timeoutMs)} (${limit})`));
         continue;
       }
       if (link.missedChecks === checksMax) this.#options.logger.log('warn', STUCK);

@@ -143,7 +143,8 @@ describe('gateway threads', { skip: !hasThreads }, () => {
     const [thread] = store.threads;
     thread!.silence();
     await wire.closed;
-    assert.ok(store.log.some((line) => line.includes('it has not answered for 3 seconds')));
+    const cause = 'it has not answered for 3 seconds (s3.threadTimeoutMs is 3000)';
+    assert.ok(store.log.some((line) => line.includes(cause)));
     await eventually('no draft', async () => (await draftsIn(store.root)).length === 0);
     await store.client.expect('404 NoSuchKey', 'GET /bucket/half');
     await eventually('a successor', async () => (await store.metric('threads')) === 1);
