@@ -66,6 +66,13 @@ test('an image from an earlier run is reported as an image, and not as a missing
   }
 });
 
+test('a folder that is mounted, but has a damaged record, is named as such', () => {
+  const roster = rosterOf(4, 3);
+  const damaged = { ...folder(roster, '1'), stamp: undefined, names: ['mirror.json'] };
+  const found = [damaged, folder(roster, '2'), folder(roster, '3')];
+  assert.match(errorOf(decideStartup(found, false)).message, /\/1\/mirror\.json is damaged/);
+});
+
 test('of a copy and its older clone, the copy is used in either order', () => {
   const roster = rosterOf(2, 2);
   const found = [

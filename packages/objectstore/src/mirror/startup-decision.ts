@@ -19,6 +19,7 @@ import {
   isOfCopy,
   type Roster,
   type SharedStamp,
+  STAMP_FILE,
   type Stamp,
   splitByProgress,
 } from './roster.js';
@@ -72,6 +73,8 @@ export type Refusal =
       readonly images: readonly string[];
       /** The folders that cannot be read or locked. */
       readonly unusable: readonly Found[];
+      /** The folders whose mirror record is there, but is corrupt. */
+      readonly damaged: readonly string[];
     };
 
 export type Decision =
@@ -202,6 +205,9 @@ function chooseCopies(
     best: hasLatest ? 'latest' : hasOutdated ? 'outdated' : 'none',
     images: foldersOf(goneBack).map(({ path }) => path),
     unusable: found.filter((one) => !isUsable(one)),
+    damaged: found
+      .filter(({ stamp, names }) => stamp === undefined && names.includes(STAMP_FILE))
+      .map(({ path }) => path),
   };
   if (!isForced && !isProven) return missing;
   const roster = hasLatest ? latest : (older ?? latest);

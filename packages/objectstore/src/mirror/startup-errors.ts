@@ -1,6 +1,7 @@
 /** What a startup says when it cannot use the drives that it has found. */
 import { permissionAdviceFor } from '../drive/errors.js';
 import { messageOf, problemOf, StoreError, withNextStep } from '../model/errors.js';
+import { STAMP_FILE } from './roster.js';
 import type { BestCopy, Found, Refusal } from './startup-decision.js';
 
 const REPAIR_OR_REPLACE =
@@ -50,6 +51,7 @@ export function unusable(
 
 interface Present {
   readonly images?: readonly string[];
+  readonly damaged?: readonly string[];
   readonly unusable?: readonly Pick<Found, 'path' | 'problem'>[];
 }
 
@@ -57,7 +59,7 @@ interface Present {
 export function drivesMissing(
   paths: readonly string[],
   best: BestCopy,
-  { images = [], unusable = [] }: Present = {},
+  { images = [], damaged = [], unusable = [] }: Present = {},
 ): StoreError {
   const absent = paths.filter((path) => !images.includes(path));
   const listed = absent.length > 0 ? absent : paths;
@@ -67,6 +69,7 @@ export function drivesMissing(
   const causes = [
     images.length > 0 &&
       `The metadata in ${images.join(', ')} has gone back to an earlier image, and does not count`,
+    ...damaged.map((path) => `${path}/${STAMP_FILE} is damaged, so that folder does not count`),
     denied && `${denied.path} cannot be used: ${messageOf(denied.problem)}`,
     permissionAdviceFor(denied?.problem),
   ];

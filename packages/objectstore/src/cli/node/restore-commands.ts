@@ -77,6 +77,7 @@ async function runDeclareLost(flags: RestoreFlags): Promise<void> {
   printLine(`The drives that were last seen at ${lost.join(', ')} count as lost.`);
   printLine(`The node goes on from the drives that are now at ${kept.join(', ')}.`);
   printLine('If it has last run on the lost drives alone, the writes of that time are lost too.');
+  printLine('Objects cannot be read while more drives are lost than their code allows.');
   if (isDone) printLine('Done. A node that waits now starts by itself.');
   else printLine('Nothing was changed. Repeat the command with --yes.');
 }

@@ -28,12 +28,14 @@ async function setUp(raft: object = SHORT_LOG, isCoded = true) {
   const disks = (isCoded ? ['a', 'b', 'c'] : ['a']).map((name) => `${directory}-${name}`);
   const bodies = new Map<string, Buffer>();
   const client = () => cluster.nodes[0].client;
-  const start = (named = disks) => cluster.start(0, { disks: named });
+  const log: string[] = [];
+  const logger = { log: (_level, text: string) => void log.push(text), isEnabled: () => true };
+  const start = (named = disks) => cluster.start(0, { disks: named, logger });
   await start();
   await client().createBucket('data');
   return {
     [Symbol.asyncDispose]: cluster[Symbol.asyncDispose],
-    ...{ directory, disks, bodies, client, start },
+    ...{ directory, disks, bodies, client, start, log },
     stop: () => cluster.stop(0),
     /** This folder in each copy of the metadata. */
     inCopies: (name: string): string[] =>
@@ -117,6 +119,8 @@ test('a node repairs itself although each copy and each backup is damaged (O-137
   assert.deepEqual(await node.lost(), []);
   assert.equal((await client.admin.fsck()).isHealthy, true);
   assert.deepEqual(filesOf(`${own}.corrupt-1`).get(table), damaged);
+  const report = node.log.find((line) => line.includes('om/db was rebuilt without loss'));
+  for (const kept of node.inCopies('om/db.corrupt-1')) assert.ok(report.includes(kept), report);
 });
 
 test('restore loses only the damaged keys that no backup has, and names them', async () => {
@@ -279,6 +283,17 @@ test('restore drops a pipeline whose log is gone (O-137e)', async () => {
   assert.deepEqual(await node.lost(), []);
   await client.put('data', 'later', 'text');
   assert.deepEqual((await client.admin.fsck()).problems, []);
+});
+
+test('restore names the missing drives that may have later writes', async () => {
+  await using node = await setUp();
+  await node.fill('key', 3);
+  await node.client().admin.backUpToDisks();
+  await node.stop();
+  const away = node.disks.filter((disk) => existsSync(`${disk}/metadata`));
+  for (const disk of away) rmSync(`${disk}/metadata`, { recursive: true });
+  const { warnings } = await node.restore();
+  assert.match(warnings.join(), /last seen at \S+-a\/metadata.* may have later writes/);
 });
 
 test('restore does without a dead drive that no --disk names (O-137d)', async () => {

@@ -365,6 +365,11 @@ class Restore {
     if (address !== node.address) {
       this.#warn(`the node keeps its address. Start it with --moved ${address}=${node.address}`);
     }
+    const { doubt, copies } = this.#directory.mirror;
+    if (doubt !== undefined && copies.missingPaths.length > 0) {
+      const what = `the drives last seen at ${copies.missingPaths.join(', ')} are not used`;
+      this.#warn(`${what}, and may have later writes. If they still work, mount them instead`);
+    }
     const { combined } = this.#staging;
     const damage = [...leftovers.files.problems].map(([path, problem]) => `${path} ${problem}`);
     const replaced = [...(change.record?.formerRoles ?? []), ...this.#staging.roles];

@@ -69,7 +69,9 @@ export async function repairDatabases(context: SelfRepairContext): Promise<boole
     await replaceDatabase(platform, [folder, aside], salvaged);
     const damage = [...found.files.problems].map(([file, problem]) => `${file} ${problem}`);
     const what = [`${folder} was rebuilt without loss`, ...damage.slice(0, MAX_NAMED_FILES)];
-    const text = `${what.join('; ')}. The damaged one is kept as ${aside}. Check the disk`;
+    const kept = mirror.copies.members.map((copy) => copy.path + aside.slice(path.length));
+    const next = `The damaged one is kept as ${kept.join(', ')}. Check the disks`;
+    const text = `${what.join('; ')}. ${next}`;
     logger.log('error', text, logEvent({ code: 'database-rebuilt' }));
     hasRepaired = true;
   }
