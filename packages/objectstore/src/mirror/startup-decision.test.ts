@@ -66,6 +66,13 @@ test('an image from an earlier run is reported as an image, and not as a missing
   }
 });
 
+test('an image from before its folder got a new copy is reported as an image too', () => {
+  const roster = rosterOf(4, 3);
+  const image = folder({ ...roster, generation: 4 }, 'former', { history: [4] }, '/0');
+  const { message } = errorOf(decideStartup([image, folder(roster, '3')], false));
+  assert.match(message, /last seen at \/1, \/2, whatever.*The metadata in \/0 has gone back/);
+});
+
 test('a folder that is mounted, but has a damaged record, is named as such', () => {
   const roster = rosterOf(4, 3);
   const damaged = { ...folder(roster, '1'), stamp: undefined, names: ['mirror.json'] };

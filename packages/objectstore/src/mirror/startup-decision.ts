@@ -195,15 +195,19 @@ function chooseCopies(
   const hasLatest = standing.current.length > 0;
   const older = stamps.find(isOfCopy)?.roster;
   const hasOutdated = older ?? spare.some(({ names }) => names.some(isOutdatedCopy));
-  // Unlike `standing.images`, these include the images from before the latest roster.
-  const goneBack = stamps.filter(
-    (one) => latest.members.includes(one.placeId) && !standing.current.includes(one),
+  const absent = pathsBeyond([latest, ...announced], isHere);
+  // Unlike `standing.images`, these include the images from before the latest roster. A folder
+  // that has got a new copy since its image has also got another id.
+  const goneBack = stamped.filter(({ stamp, path }) =>
+    latest.places.some(({ id }) => id === stamp.placeId)
+      ? latest.members.includes(stamp.placeId) && !standing.current.includes(stamp)
+      : absent.includes(path) && stamp.roster.generation < latest.generation,
   );
   const missing: Refusal = {
     kind: 'drives-missing',
-    paths: pathsBeyond([latest, ...announced], isHere),
+    paths: absent,
     best: hasLatest ? 'latest' : hasOutdated ? 'outdated' : 'none',
-    images: foldersOf(goneBack).map(({ path }) => path),
+    images: goneBack.map(({ path }) => path),
     unusable: found.filter((one) => !isUsable(one)),
     damaged: found
       .filter(({ stamp, names }) => stamp === undefined && names.includes(STAMP_FILE))
