@@ -124,3 +124,10 @@ for (const [args, line] of REFUSED) {
 test('config --markdown prints the reference page', async () => {
   assert.equal((await kontiki('config', '--markdown')).out, configurationPage());
 });
+
+test('config tells a setting that follows the load from one that is set to 0', async () => {
+  const key = 'raft.grpc.server.worker-group.size';
+  assert.match((await kontiki('config', key)).out, /size not set, follows the load {2}\(default\)/);
+  const { out } = await kontiki('config', key, '-D', `${key}=0`);
+  assert.match(out, /size = 0 .*default: follows the load/s);
+});

@@ -35,7 +35,7 @@ test('SIGHUP makes a server reload its configuration', { skip }, async (t) => {
   assert.match(text, /changed kontiki\.log\.level from "error" to "info"/);
   assert.match(text, /changed raft\.server\.snapshot\.auto\.trigger\.threshold from "<default>"/);
   assert.match(text, /timeout\.min from "<default>" to "1s": Property is not reconfigurable/);
-  assert.match(text, /read the configuration: 3 changes/);
+  assert.match(text, /read the configuration: 2 of 3 changes applied; correct the others/);
   assert.equal(await stopped(server, 'SIGTERM'), 0);
 });
 

@@ -3,7 +3,7 @@ import type { LogLevel } from '../common/logger.js';
 import type { MergedSettings } from '../config/file/merge.js';
 import { locationText } from '../config/file/setting.js';
 import type { RaftProperties } from '../config/raft-properties.js';
-import { changeText, type Reconfigurable } from '../config/reconfiguration.js';
+import { type ChangeResult, changeText, type Reconfigurable } from '../config/reconfiguration.js';
 import type { LevelledLogger } from '../runtime/node-logger.js';
 import { type RaftServer, ReconfigurationTask } from '../server/index.js';
 import { lineOf } from './cli-error.js';
@@ -47,6 +47,12 @@ class ProcessReconfiguration implements Reconfigurable {
   }
 }
 
+function summaryOf(results: readonly ChangeResult[]): string {
+  const refused = results.filter(({ error }) => error !== undefined).length;
+  const text = `read the configuration: ${results.length - refused} of ${results.length} changes`;
+  return refused === 0 ? `${text} applied` : `${text} applied; correct the others, or restart`;
+}
+
 /**
  * Reloads the configuration on SIGHUP and applies the reconfigurable settings. Each change is
  * logged, as a warning if it needs a restart. Returns a function that removes the handler.
@@ -76,8 +82,7 @@ export function reloadOnHangup(
       if (result.error === undefined) logger.log('info', `changed ${changeText(result.change)}`);
       else logger.log('warn', `${where}${lineOf(result.error)}`);
     }
-    if (error === undefined)
-      logger.log('info', `read the configuration: ${results.length} changes`);
+    if (error === undefined) logger.log('info', summaryOf(results));
   };
   let last = Promise.resolve();
   const queue = () => {

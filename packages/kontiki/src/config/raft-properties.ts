@@ -40,7 +40,7 @@ export interface PropertiesContext {
 const OWN_PREFIX = /^(raft|kontiki)\./;
 const BOOLEAN = /^(true|t|false|f)$/i;
 /** Writing the default of one of these into a configuration changes what it does. */
-const FOLLOWS_LOAD = new Set([
+export const FOLLOWS_LOAD: ReadonlySet<string> = new Set([
   'raft.grpc.client.worker-group.size',
   'raft.grpc.server.worker-group.size',
   'raft.grpc.server.log.appender.connections',

@@ -135,6 +135,7 @@ test('suggests the closest setting', () => {
 });
 
 test('suggests nothing for a name that resembles no setting', () => {
+  assert.equal(nearestKey('raft.grpc.worker-group.size'), 'raft.grpc.server.worker-group.size');
   assert.equal(nearestKey('zookeeper.ticks'), undefined);
 });
 

@@ -63,5 +63,9 @@ export function nearestKey(name: string): string | undefined {
       nearest = key;
     }
   }
-  return nearest;
+  if (smallest <= 2) return nearest;
+  // A name from which one part was left out is further from its key than from unrelated ones.
+  const withoutOnePart = (key: string) =>
+    key.split('.').map((_part, index, parts) => parts.toSpliced(index, 1).join('.'));
+  return KEY_NAMES.findLast((key) => withoutOnePart(key).includes(name)) ?? nearest;
 }

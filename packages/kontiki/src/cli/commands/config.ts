@@ -4,6 +4,7 @@ import { printable } from '../../common/printable.js';
 import { describeConfiguration, type KeyDescription } from '../../config/describe.js';
 import type { MergedSettings } from '../../config/file/merge.js';
 import { configurationPage } from '../../config/markdown.js';
+import { FOLLOWS_LOAD } from '../../config/raft-properties.js';
 import { definitionOf, nearestKey } from '../../config/registry.js';
 import { checkServerProperties } from '../../config/server-checks.js';
 import { badArgument } from '../cli-error.js';
@@ -84,7 +85,8 @@ function originOf({ key, source, fallbackKey }: KeyDescription, loaded: MergedSe
 }
 
 /** An empty access list admits nobody, while an unset one may admit everybody. */
-function valueText({ value, source, type }: ShownKey): string {
+function valueText({ key, value, source, type }: ShownKey): string {
+  if (source === 'default' && FOLLOWS_LOAD.has(key)) return 'not set, follows the load';
   if (value !== undefined && value !== '') return `= ${value}`;
   if (source !== 'set') return 'not set';
   return type === 'list' || type === 'paths' ? 'is an empty list' : 'is empty';
@@ -92,7 +94,8 @@ function valueText({ value, source, type }: ShownKey): string {
 
 function textOf(one: ShownKey): string {
   const lines = [`${one.key} ${valueText(one)}  (${one.origin})`, `    ${one.meaning}`];
-  const unset = one.source === 'default' ? '' : `; default: ${one.defaultText ?? 'none'}`;
+  const defaultText = FOLLOWS_LOAD.has(one.key) ? 'follows the load' : one.defaultText;
+  const unset = one.source === 'default' ? '' : `; default: ${defaultText ?? 'none'}`;
   lines.push(`    ${one.type}: ${one.range}${unset}`);
   if (one.unusedReason !== undefined) lines.push(`    No effect: ${one.unusedReason}`);
   return `${lines.map(printable).join('\n')}\n`;

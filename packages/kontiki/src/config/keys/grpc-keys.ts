@@ -12,7 +12,7 @@ const OTHER_PORT = {
   note: '-1 is not set',
 };
 const THREADS = { min: 0, max: 65_536 };
-const GROUP = { min: 0, max: 256, note: '0 shares the calling thread' };
+const GROUP = { min: 0, max: 256, note: '0 is the main thread' };
 const ZERO_OR_MORE = { min: 0 };
 const CONNECTIONS = { min: 1, max: 1024 };
 
@@ -27,9 +27,7 @@ export const GRPC_KEYS = defineKeys('grpc', {
     '1MB',
     'HTTP/2 flow-control window of each stream. When not set, it ' +
       'grows up to 16MB on a link with a long delay.',
-    {
-      max: INT_MAX,
-    },
+    { max: INT_MAX, note: 'a value below 65535 counts as 65535' },
   ),
   'raft.grpc.admin.host': optionalText('Host of the admin listener, if it has its own port.', {
     fallback: SERVER_HOST,

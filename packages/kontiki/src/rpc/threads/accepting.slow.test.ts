@@ -158,7 +158,7 @@ describe('threads that share a socket', { skip: !WAYS.sharedSocket && 'not here'
     await server.close(0);
     await transport.close();
     assert.equal(status.code, StatusCode.OK);
-    assert.match(warnings.join(), /one fewer thread serves port/);
+    assert.match(warnings.join(), /only 1 of 2 threads serve port/);
   });
 });
 

@@ -78,21 +78,24 @@ export class ThreadServer implements RpcServer {
     const isAlone = this.#accepting === 'oneThread';
     const first = isAlone ? this.#group.leastLoaded() : this.#group.at(0);
     this.#address = await this.#listenIn(first, port);
-    for (let index = 1; !isAlone && index < this.#group.size; index++) {
-      await this.#listenBeside(this.#group.at(index), this.#address.port);
-    }
+    if (!isAlone) await this.#listenBeside(this.#address.port);
   }
 
   /**
-   * Copying a socket needs a child process, which may be forbidden; the first thread then serves
-   * alone.
+   * Copying a socket needs a child process, which may be forbidden or exceed a limit on tasks. The
+   * threads that listen already then serve alone, and no further thread uses up a task.
    */
-  async #listenBeside(link: ThreadLink, port: number): Promise<void> {
-    try {
-      await this.#listenIn(link, port);
-    } catch (error) {
-      if (this.#accepting !== 'sharedSocket') throw error;
-      this.#logger.log('warn', `one fewer thread serves port ${port}`, { error });
+  async #listenBeside(port: number): Promise<void> {
+    const { size } = this.#group;
+    for (let index = 1; index < size; index++) {
+      try {
+        await this.#listenIn(this.#group.at(index), port);
+      } catch (error) {
+        if (this.#accepting !== 'sharedSocket') throw error;
+        const reason = messageOf(error instanceof ListenError ? error.cause : error);
+        this.#logger.log('warn', `only ${index} of ${size} threads serve port ${port}: ${reason}`);
+        return;
+      }
     }
   }
 

@@ -1,17 +1,32 @@
 /** Starts, watches and ends a worker thread. Its owner decides whether another takes its place. */
 import { Worker, type WorkerOptions } from 'node:worker_threads';
-import { toError } from '../../common/errors.js';
+import { messageOf, toError } from '../../common/errors.js';
+import { ConnectionError } from '../grpc/errors.js';
 import { StallWatch, type StallWatchOptions } from './stall-watch.js';
 
 /**
  * A thread inherits Node's options, and under `--input-type` Node refuses a file as entry point. It
  * does accept one that a data URL imports, which keeps all other options, such as loaders.
  */
-export function startWorker(file: URL, options: WorkerOptions): Worker {
+function entryPointOf(file: URL): URL {
   const flags = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
-  if (!/--input[-_]type/.test(flags)) return new Worker(file, options);
+  if (!/--input[-_]type/.test(flags)) return file;
   const source = `import ${JSON.stringify(file.href)};`;
-  return new Worker(new URL(`data:text/javascript,${encodeURIComponent(source)}`), options);
+  return new URL(`data:text/javascript,${encodeURIComponent(source)}`);
+}
+
+/** Throws ConnectionError if the system refuses the thread. */
+export function startWorker(file: URL, options: WorkerOptions): Worker {
+  try {
+    return new Worker(entryPointOf(file), options);
+  } catch (cause) {
+    if (Object(cause).code !== 'ERR_WORKER_INIT_FAILED') throw cause;
+    throw new ConnectionError(
+      `the system refused a new thread (${messageOf(cause)}). Raise the limit on tasks, such ` +
+        'as ulimit -u or TasksMax, or configure fewer threads',
+      { cause },
+    );
+  }
 }
 
 export interface Supervision<Message> {

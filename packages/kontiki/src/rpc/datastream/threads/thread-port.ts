@@ -35,11 +35,14 @@ export class ThreadPort implements PacketServer {
   static async open(port: number, count: number, options: ThreadPortOptions): Promise<ThreadPort> {
     const opened = new ThreadPort(options, await options.listen(port, undefined));
     for (let n = 1; n < count; n++) {
-      // Copying a socket needs a child process, which may be forbidden.
-      await opened.#add().catch((error: unknown) => {
-        const text = `one fewer thread serves port ${opened.address.port}: ${messageOf(error)}`;
-        options.logger.log('warn', text);
-      });
+      try {
+        await opened.#add();
+      } catch (error) {
+        // Copying a socket needs a child process, which may be forbidden or exceed a limit.
+        const text = `only ${n} of ${count} threads serve port ${opened.address.port}`;
+        options.logger.log('warn', `${text}: ${messageOf(error)}`);
+        break;
+      }
     }
     return opened;
   }

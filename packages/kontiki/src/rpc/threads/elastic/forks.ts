@@ -33,7 +33,8 @@ export async function runForks(
   if (pauseMs > pauseMsMax) {
     return new Error(
       `starting a child process would pause this large process for about ${pauseMs} ms, which ` +
-        'is more than half of raft.server.rpc.timeout.min',
+        'is more than half of raft.server.rpc.timeout.min. Set the size of the worker group, so ' +
+        'that its threads start with the server',
     );
   }
   const results: Promise<Error | undefined>[] = [];

@@ -153,9 +153,7 @@ export class MovablePort<Listener extends PortListener> {
     }
     if (this.#hasWarned) return;
     this.#hasWarned = true;
-    const cause = `its socket cannot be copied: ${messageOf(failure)}`;
-    const advice = 'Set the size of its worker group, so that the threads start with the server';
-    const text = `fewer I/O threads serve port ${port}, because ${cause}. ${advice}`;
+    const text = `fewer I/O threads serve port ${port}: ${messageOf(failure)}`;
     this.#context.logger.log('warn', text);
   }
 

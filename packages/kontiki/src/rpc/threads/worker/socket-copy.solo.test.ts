@@ -57,7 +57,10 @@ describe('the copy of a listening socket', { skip: !canShareSockets() && 'not he
     process.execPath = `${execPath}-that-is-not-there`;
     const timers = () => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout');
     const before = timers();
-    await assert.rejects(copyListeningSocket(port.fd, port.port, port.take), { code: 'ENOENT' });
+    await assert.rejects(copyListeningSocket(port.fd, port.port, port.take), {
+      code: 'KONTIKI_CONNECTION',
+      message: /ENOENT.*Allow child processes/,
+    });
     assert.deepEqual(timers(), before);
     assert.equal(await port.ask(), 'original');
   });

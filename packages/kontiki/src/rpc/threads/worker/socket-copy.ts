@@ -1,13 +1,14 @@
-import { type ChildProcess, fork } from 'node:child_process';
+import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { Server } from 'node:net';
+import { messageOf } from '../../../common/errors.js';
 import { ConnectionError } from '../../grpc/errors.js';
 
 /**
  * The child process is killed after this many milliseconds. The `timeout` option is not used,
  * because its timer would keep the thread alive if no process could be started.
  */
-const LIMIT_MS = 30_000;
+const LIMIT_MS = 10_000;
 
 /**
  * Gives this thread its own descriptor for a socket that another thread listens on. A shared
@@ -16,25 +17,22 @@ const LIMIT_MS = 30_000;
  * a round trip through a child process that lives for about 50 ms.
  *
  * `take` gets the copy before it has accepted anything. Resolves when the process has exited.
- * Rejects with the system's error if no process can be started, and with ConnectionError if
- * `descriptor` is not listening on `port`, for example after its thread has died.
+ * Rejects with ConnectionError if no process can run, or if `descriptor` is not listening on
+ * `port`, for example after its thread has died.
  */
 export async function copyListeningSocket(
   descriptor: number,
   port: number,
   take: (copy: Server) => Promise<void>,
 ): Promise<void> {
-  const child = forkWith(descriptor, [`${port}`]);
-  const taken: Promise<void>[] = [];
-  child.once('message', (_message, copy) => {
+  let taken: Promise<void> | undefined;
+  await runChild(descriptor, [port], (copy) => {
     if (!(copy instanceof Server)) return;
-    const taking = take(copy);
-    taking.catch(() => copy.close()); // the error is rethrown below
-    taken.push(taking);
+    taken = take(copy);
+    taken.catch(() => copy.close()); // the error is rethrown below
   });
-  await once(child, 'close');
-  if (taken.length === 0) throw new ConnectionError(`the socket of port ${port} was not copied`);
-  await Promise.all(taken);
+  if (taken === undefined) throw notCopied(port);
+  await taken;
 }
 
 /** The same for a copy that accepts nothing yet. The socket gets this backlog. */
@@ -43,20 +41,43 @@ export async function copyIdleSocket(
   port: number,
   backlog: number,
 ): Promise<{ readonly fd: number; close(): void }> {
-  const child = forkWith(descriptor, [`${port}`, `${backlog}`]);
   let copy: unknown;
-  child.once('message', (_message, handle) => {
+  await runChild(descriptor, [port, backlog], (handle) => {
     copy = handle;
   });
-  await once(child, 'close');
-  if (!copy) throw new ConnectionError(`the socket of port ${port} was not copied`);
+  if (!copy) throw notCopied(port);
   return copy as { readonly fd: number; close(): void };
 }
 
-function forkWith(descriptor: number, args: readonly string[]): ChildProcess {
+function notCopied(port: number, cause?: unknown): ConnectionError {
+  const reason = cause === undefined ? '' : ` (${messageOf(cause)})`;
+  return new ConnectionError(
+    `a child process could not copy the socket of port ${port}${reason}. Allow child ` +
+      'processes, and check the limits on tasks and on open files',
+  );
+}
+
+/**
+ * Node hangs at its startup if a limit on tasks refuses one of V8's threads, and such a child would
+ * keep the port after this process was killed. So the child needs as few threads as Node allows.
+ */
+async function runChild(
+  descriptor: number,
+  args: readonly [port: number, backlog?: number],
+  onCopy: (copy: unknown) => void,
+): Promise<void> {
   const { NODE_OPTIONS: _ofThisProgram, ...env } = process.env;
-  return fork(new URL('./socket-copy-process.js', import.meta.url), args, {
-    ...{ env, execArgv: [], signal: AbortSignal.timeout(LIMIT_MS), killSignal: 'SIGKILL' },
-    stdio: ['ignore', 'ignore', 'ignore', descriptor, 'ipc'],
-  });
+  try {
+    const child = fork(new URL('./socket-copy-process.js', import.meta.url), args.map(String), {
+      env: { ...env, UV_THREADPOOL_SIZE: '1' },
+      execArgv: ['--v8-pool-size=1'],
+      signal: AbortSignal.timeout(LIMIT_MS),
+      killSignal: 'SIGKILL',
+      stdio: ['ignore', 'ignore', 'ignore', descriptor, 'ipc'],
+    });
+    child.once('message', (_message, copy) => onCopy(copy));
+    await once(child, 'close');
+  } catch (error) {
+    throw notCopied(args[0], error);
+  }
 }
