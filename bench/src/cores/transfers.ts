@@ -52,12 +52,17 @@ async function measure(
   const verb = isOwn && row.path === 'stream' ? 'write' : row.path;
   const write = (prefix: string) =>
     client.run(verb, `${row.path}-${prefix}`, fileBytes, { inFlight: files, count: files });
-  for (let round = 0; round < warmRounds; round++) await write(`warm-${round}`);
-  flushPageCache(directory);
   // Ozone's OM and SCM carry no bytes, and keep their full speed.
   const datanodes = processes.filter(({ role }) => isOwn || /datanode/i.test(role));
   const machines = await idleMachines(datanodes, CORES);
   step(`idle main threads: ${machines.map(({ idleShare = 0 }) => percent(idleShare)).join(', ')}`);
+  if (isOwn) {
+    // A thread that starts only when the node is slow must take part in the warm-up.
+    using _slow = new SlowCores(SHARE, machines);
+    await write('start');
+  }
+  for (let round = 0; round < warmRounds; round++) await write(`warm-${round}`);
+  flushPageCache(directory);
   using model = new SlowCores(SHARE, machines);
   const finish = model.measure();
   const rate = (perSecond(await write('slow')) * fileBytes) / 1e6;
