@@ -35,8 +35,8 @@ environment variable.
 ## Changing settings without a restart
 
 On \`SIGHUP\`, \`kontiki server\` reloads its \`--conf\` files. Programs call
-\`reconfigure(server.reconfiguration, properties)\`. A change to most settings is logged as \`not reconfigurable\`,
-and needs a restart. These take effect immediately: \`kontiki.log.level\`,
+\`reconfigure(server.reconfiguration, properties)\`. A change to most settings is logged as
+\`not reconfigurable\`, and needs a restart. These take effect immediately: \`kontiki.log.level\`,
 ${RECONFIGURABLE_KEYS.map((key) => `\`${key}\``).join(',\n')}.
 `;
 
