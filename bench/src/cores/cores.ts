@@ -5,7 +5,7 @@ import { burst } from './burst.js';
 import { catchUp } from './catch-up.js';
 import { connections, library } from './library.js';
 import { requireSlowCores } from './slow-cores.js';
-import { store } from './store.js';
+import { floor, store } from './store.js';
 import { compose, dfsio } from './transfers.js';
 
 const PARTS: Readonly<Record<string, SettingsPart>> = {
@@ -14,6 +14,7 @@ const PARTS: Readonly<Record<string, SettingsPart>> = {
   burst,
   'catch-up': catchUp,
   store,
+  floor,
   dfsio,
   compose,
 };

@@ -1,4 +1,4 @@
-/** One node of the object store with one drive beside MinIO, each on eight cores of the model. */
+/** One node with one drive, or the floor, beside MinIO, each on eight cores of the model. */
 import { requireDisk } from '../disk.js';
 import type { SettingsOptions } from '../settings/options.js';
 import type { SettingsPart } from '../settings/part.js';
@@ -11,6 +11,7 @@ import {
   installS3Servers,
   type S3Service,
   START_TIMEOUT_MS,
+  withFloor,
   withMinio,
 } from '../store/s3-servers.js';
 import { flushPageCache, requireFreeSpace, retry } from '../store/workspace.js';
@@ -22,6 +23,8 @@ const CORES = 8;
 const SHARE = 0.1;
 /** MinIO has nothing to compile. */
 const MINIO_WARM_SECONDS = 5;
+/** Each of the floor's processes compiles its own code. */
+const FLOOR_WARM_SECONDS = 15;
 /** Long enough for the gateway threads to start by themselves. */
 const STARTING_SECONDS = 5;
 const SECONDS = 10;
@@ -41,7 +44,7 @@ const storeOptions = ({ disk }: SettingsOptions) =>
 
 /** Adds the rows of one system to `figures`. GETs go round all keys of the PUTs' warm-up. */
 async function measure(
-  name: 'Kontiki' | 'MinIO',
+  name: 'Kontiki' | 'MinIO' | 'the floor',
   { s3, processes, directory }: S3Service,
   scale: number,
   figures: Figures,
@@ -61,7 +64,12 @@ async function measure(
       using _slow = new SlowCores(SHARE, machines);
       await run('start', STARTING_SECONDS * scale);
     }
-    const warm = await run('warm', (name === 'Kontiki' ? warmSeconds : MINIO_WARM_SECONDS) * scale);
+    const seconds = {
+      Kontiki: warmSeconds,
+      MinIO: MINIO_WARM_SECONDS,
+      'the floor': FLOOR_WARM_SECONDS,
+    };
+    const warm = await run('warm', seconds[name] * scale);
     flushPageCache(directory);
     using model = new SlowCores(SHARE, machines);
     const finish = model.measure();
@@ -81,9 +89,21 @@ async function measure(
   }
 }
 
-export const store: SettingsPart = {
-  help: 'PUTs and GETs of one node of the object store, beside MinIO',
-  needsNamespace: ({ hasOthers }) => hasOthers,
+function withNode(options: SettingsOptions, use: (node: S3Service) => Promise<void>) {
+  const env = {
+    ...{ KONTIKI_TEST_CORES: `${CORES}`, KONTIKI_TEST_S3_THREADS: '0' },
+    NODE_OPTIONS: `--require ${JSON.stringify(BIG_MACHINE)}`,
+  };
+  return withKontiki(storeOptions(options), { env }, use);
+}
+
+const partOf = (
+  name: 'Kontiki' | 'the floor',
+  help: string,
+  start: typeof withNode,
+): SettingsPart => ({
+  help,
+  needsNamespace: ({ hasOthers }) => hasOthers || name === 'the floor',
   prepare(options) {
     requireDisk(options.disk, '--disk');
     requireFreeSpace(options.disk, SPACE_BYTES * options.scale);
@@ -91,14 +111,8 @@ export const store: SettingsPart = {
   },
   async run(options, failures) {
     const [own, other]: [Figures, Figures] = [new Map(), new Map()];
-    const env = {
-      ...{ KONTIKI_TEST_CORES: `${CORES}`, KONTIKI_TEST_S3_THREADS: '0' },
-      NODE_OPTIONS: `--require ${JSON.stringify(BIG_MACHINE)}`,
-    };
-    await failures.attempt('Kontiki', () =>
-      withKontiki(storeOptions(options), { env }, (node) =>
-        measure('Kontiki', node, options.scale, own),
-      ),
+    await failures.attempt(name, () =>
+      start(options, (node) => measure(name, node, options.scale, own)),
     );
     if (options.hasOthers) {
       const use = (node: S3Service) => measure('MinIO', node, options.scale, other);
@@ -115,15 +129,20 @@ export const store: SettingsPart = {
     });
     printTable(
       'One node with one drive and eight cores, at its defaults:',
-      [
-        'requests a second',
-        'Kontiki',
-        'MinIO',
-        'ratio',
-        "Kontiki's busiest threads",
-        'real cores idle',
-      ],
+      ['requests a second', name, 'MinIO', 'ratio', `${name}'s busiest threads`, 'real cores idle'],
       rows,
     );
   },
-};
+});
+
+export const store = partOf(
+  'Kontiki',
+  'PUTs and GETs of one node of the object store, beside MinIO',
+  withNode,
+);
+
+export const floor = partOf(
+  'the floor',
+  'the same for a bare Node server with one process for each core',
+  (options, use) => withFloor(storeOptions(options), use, CORES),
+);

@@ -15,8 +15,8 @@ export type BenchmarkName = keyof typeof STORE_BENCHMARKS;
 
 export const STORE_HELP = `
 Options of upload, dfsio, keys, s3, coding, ports, node and slow (several may be named):
-  --only NAMES        of kontiki, ozone, minio, seaweedfs and garage, separated by commas
-                      (all but garage, which adds four minutes)
+  --only NAMES        of kontiki, ozone, minio, seaweedfs, garage and floor, separated by commas
+                      (the first four); floor is a bare Node server in the table rates of s3
   --tables NAMES      s3: of rates, cpu and coded (one node beside MinIO), balance, follower and
                       cluster (three nodes beside SeaweedFS and Garage) (all but cluster)
   --nodes LIST        s3 and coding: only the tables with 1 node, or with 3 (1,3)
@@ -47,7 +47,7 @@ Options of upload, dfsio, keys, s3, coding, ports, node and slow (several may be
   --directory DIR     for the servers' data (the temporary directory)
 `;
 
-const SYSTEMS = ['kontiki', 'ozone', 'minio', 'seaweedfs', 'garage'] as const;
+const SYSTEMS = ['kontiki', 'ozone', 'minio', 'seaweedfs', 'garage', 'floor'] as const;
 export type SystemName = (typeof SYSTEMS)[number];
 
 const TABLE_NODES = { rates: 1, cpu: 1, coded: 1, balance: 1, follower: 3, cluster: 3 } as const;

@@ -1,4 +1,4 @@
-/** MinIO on one node, and three nodes with three copies of SeaweedFS and of Garage. */
+/** MinIO and the floor on one node; SeaweedFS and Garage on three nodes with three copies. */
 import { execFile, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -6,6 +6,7 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { writeCertificates } from './certificates.js';
 import type { KontikiCluster } from './kontiki-cluster.js';
@@ -76,6 +77,19 @@ export function withMinio(
     const paths = join(directory, drives > 1 ? `drive{1...${drives}}` : 'drive');
     const args = ['server', paths, '--address', `${HOST}:${s3.port}`];
     servers.start('node', 'env', [...environment, programOf(options, 'minio'), ...args]);
+    await action({ directory, processes, s3 });
+  });
+}
+
+/** See `floor-server.ts`. */
+export function withFloor(options: StoreOptions, action: Action, cores = 1): Promise<void> {
+  return Servers.run(options.directory, async (servers) => {
+    const { directory, processes } = servers;
+    const https = options.https ? writeCertificates(directory) : undefined;
+    const s3 = { port: 9100, id: hex(10), secret: hex(20), ca: https?.ca };
+    const program = fileURLToPath(new URL('./floor-server.js', import.meta.url));
+    const args = [directory, `${s3.port}`, s3.secret, `${cores}`, ...(https?.files.slice(1) ?? [])];
+    servers.start('node', process.execPath, [program, ...args]);
     await action({ directory, processes, s3 });
   });
 }

@@ -5,7 +5,7 @@ import type { StoreOptions, TableName } from './options.js';
 import { runBalance } from './s3-balance.js';
 import { type CpuLine, printCpu } from './s3-cpu.js';
 import { type S3Row, s3RowsOf } from './s3-rows.js';
-import { withGarage, withMinio, withSeaweedFs } from './s3-servers.js';
+import { withFloor, withGarage, withMinio, withSeaweedFs } from './s3-servers.js';
 import { type Contender, printRates, printUsageOf, runS3Table, type System } from './s3-table.js';
 
 const CODED = { redundancy: 'rs-2-1', disks: 3 };
@@ -29,6 +29,14 @@ const minio = (rows: readonly S3Row[], drives = 1): System => ({
   name: 'MinIO',
   rows,
   start: (options, use) => withMinio(options, use, drives),
+});
+
+/** It serves only whole objects without encryption. */
+const floor = (rows: readonly S3Row[]): System => ({
+  id: 'floor',
+  name: 'the floor',
+  rows: rows.filter(({ name }) => /^(put|get|latency|stream)/.test(name)),
+  start: withFloor,
 });
 
 const totalOf = (all: readonly Contender[], system: System, { name }: S3Row) =>
@@ -57,7 +65,8 @@ class S3Run {
     const own = kontiki('Kontiki', rated, setup);
     const forced = threaded(metered, setup);
     const other = minio([...rated, ...metered], drives);
-    const all = await this.#measure('one node', 1, Math.min(drives, 2), [own, forced, other]);
+    const systems = [own, forced, other, floor(rated)];
+    const all = await this.#measure('one node', 1, Math.min(drives, 2), systems);
     const each = drives > 1 ? `${drives} drives` : 'one drive';
     const heading = `One node at its defaults, beside MinIO, each with ${each}. Both fsync.`;
     printRates(

@@ -22,7 +22,8 @@ export async function runStoreBenchmarks(args: readonly string[]): Promise<boole
   const hasTransfers = runs('upload', 'dfsio', 'keys');
   const needsOzone = (hasTransfers && has('ozone')) || (runs('ports') && needsOzoneClient(options));
   const needsS3Servers =
-    (runs('s3') && has('minio', 'seaweedfs', 'garage')) || (runs('coding') && has('minio'));
+    (runs('s3') && has('minio', 'seaweedfs', 'garage', 'floor')) ||
+    (runs('coding') && has('minio'));
   requireDisk(options.directory, '--directory');
   if (needsOzone && options.replicas === 2) throw new Error('Ozone has 1 or 3 replicas, not 2');
   if (runs('s3') && (options.replicas !== 3 || options.datanodes !== 3)) {
