@@ -35,7 +35,8 @@ process.on('exit', () => rmSync(scratch, { recursive: true }));
 
 /** Returns the output. It goes through a file, since Node under Wine cannot write to our pipes. */
 function run([program, ...args], { cwd = REPOSITORY, env, status = 0 } = {}) {
-  const log = join(scratch, 'output');
+  // A process that an earlier command has left behind may still write to that command's file.
+  const log = join(mkdtempSync(join(scratch, 'run-')), 'output');
   const file = openSync(log, 'w');
   const ended = spawnSync(program, args, {
     cwd,
