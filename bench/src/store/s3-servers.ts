@@ -81,7 +81,7 @@ export function withMinio(
   });
 }
 
-/** See `floor-server.ts`. */
+/** Starts the bare server of `floor-server.ts`, with one process for each of `cores`. */
 export function withFloor(options: StoreOptions, action: Action, cores = 1): Promise<void> {
   return Servers.run(options.directory, async (servers) => {
     const { directory, processes } = servers;

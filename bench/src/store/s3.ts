@@ -31,7 +31,7 @@ const minio = (rows: readonly S3Row[], drives = 1): System => ({
   start: (options, use) => withMinio(options, use, drives),
 });
 
-/** It serves only whole objects without encryption. */
+/** The floor serves only whole objects without encryption, so it gets only those rows. */
 const floor = (rows: readonly S3Row[]): System => ({
   id: 'floor',
   name: 'the floor',
