@@ -16,7 +16,7 @@ import { parseArgs } from 'node:util';
 import { build } from 'esbuild';
 import { cleanStale } from './clean-stale.mjs';
 import { unlessUnchanged } from './lib/build-stamp.mjs';
-import { bundleLibrary } from './lib/bundle.mjs';
+import { bundleLibrary, withoutInnerComments } from './lib/bundle.mjs';
 import { listFiles, REPOSITORY } from './lib/files.mjs';
 import { bundleWeb } from './lib/web.mjs';
 import { inDependencyOrder, workspaces } from './lib/workspaces.mjs';
@@ -84,6 +84,12 @@ async function buildTree({ home, manifest }, sourceFolder, outFolder) {
       update(join(home, UNBUNDLED, module), outputs.get(module).replace(/^\/\/# source.*\n/m, ''));
       outputs.delete(`${module}.map`);
     }
+    const isPublished = (name) => isLibrary && /(?<!\.test|\.test-support)\.js$/.test(name);
+    await Promise.all(
+      [...outputs]
+        .filter(([name]) => isPublished(name) && !files.has(name))
+        .map(async ([name, text]) => outputs.set(name, await withoutInnerComments(text))),
+    );
     for (const [name, text] of files) outputs.set(name, text);
     generated = [...files.keys(), HELP];
   }

@@ -15,6 +15,11 @@ import { bundleProgram, EMBEDDED, embeddedPrograms, PROGRAMS } from './programs.
 /** The bundle, below `dist`. */
 export const BUNDLE = 'library.js';
 const ENTRY = 'index.js';
+/**
+ * An I/O thread needs a tenth of the library, and starts while its server is overloaded. Loading
+ * the whole bundle would triple its startup, so the thread's program is a bundle of its own.
+ */
+export const IO_THREAD = 'rpc/threads/worker/main.js';
 /** The one dependency in the bundle; it is a hundred modules. */
 const PROTOBUF = '@bufbuild/protobuf';
 /** Marks the target of a dynamic import, which stays outside of the bundle. */
@@ -26,8 +31,8 @@ const sourceOf = (module) => module.replace(/\.js$/, '.ts');
 const beside = (module, specifier) => posix.join(posix.dirname(module), specifier);
 
 /** The entry and all that it imports statically, as paths below `dist`. */
-function modulesOf(compiled) {
-  const modules = new Set([ENTRY]);
+function modulesOf(compiled, entry) {
+  const modules = new Set([entry]);
   for (const module of modules) {
     for (const { path, kind } of compiled.get(module).imports) {
       const imported = beside(module, path);
@@ -49,10 +54,13 @@ function namesOf(module, compiled) {
   return [...new Set([...exports, ...passedOn])];
 }
 
-/** Keeps what a module means by its own URL and by its dynamic imports; leaves packages outside. */
-function relocation(home) {
-  const moduleOf = (path) =>
-    relative(join(home, 'src'), path).split(sep).join('/').replace(/\.ts$/, '.js');
+/**
+ * Keeps what a module means by its own URL and by its dynamic imports, in the bundle at this path
+ * below `dist`. Packages stay outside.
+ */
+function relocation(home, bundle) {
+  const folder = join(home, 'src', posix.dirname(bundle));
+  const moduleOf = (path) => relative(folder, path).split(sep).join('/').replace(/\.ts$/, '.js');
   return {
     name: 'relocation',
     setup(bundler) {
@@ -98,8 +106,9 @@ function restoredNames(bundle, modules, compiled) {
  * Empties the lines of the comments that the bundler keeps inside classes and objects. They are a
  * tenth of the bundle, which every process holds in memory. No code moves, so the source map holds.
  */
-async function withoutInnerComments(code) {
+export async function withoutInnerComments(code) {
   const shorter = code.replace(INNER_COMMENT, (comment) => comment.replace(/[^\n]/g, ''));
+  if (shorter === code) return code;
   const [before, after] = await Promise.all(
     [code, shorter].map((text) => transform(text, { minifyWhitespace: true })),
   );
@@ -119,28 +128,12 @@ function noticesOf(home, inputs) {
   return `// This file includes parts of ${PROTOBUF}:\n${[...new Set(notices)].join('//\n')}`;
 }
 
-/**
- * Bundles the library in `home`. `compiled` has the `text`, `imports` and `exports` of each module
- * by its path below `dist`. Returns the texts of the bundle, its source map and the re-exporting
- * `modules`, by the same paths. With `isTuned`, `fast-bindings.mjs` rewrites the bundle.
- */
-export async function bundleLibrary(home, compiled, isTuned = false) {
-  const modules = modulesOf(compiled);
-  // Several modules may export the same name, so the bundle numbers them: `$_0`, `$_1` and so on.
-  let count = 0;
-  const parts = modules.map((module) => ({
-    module,
-    pairs: namesOf(module, compiled).map((name) => [name, `$_${count++}`]),
-  }));
-  const reExport = (pairs, from) =>
-    `export { ${pairs.map((pair) => pair.join(' as ')).join(', ')} } from '${from}';\n`;
+/** The code and the source map of one bundle. `input` is an input option of esbuild. */
+async function bundleOf(home, compiled, { path, modules, input, isTuned }) {
   const { outputFiles, metafile } = await build({
+    ...input,
     absWorkingDir: home,
-    stdin: {
-      contents: parts.map(({ module, pairs }) => reExport(pairs, `./${sourceOf(module)}`)).join(''),
-      resolveDir: join(home, 'src'),
-    },
-    outfile: join('dist', BUNDLE),
+    outfile: join('dist', path),
     bundle: true,
     format: 'esm',
     platform: 'node',
@@ -150,17 +143,55 @@ export async function bundleLibrary(home, compiled, isTuned = false) {
     metafile: true,
     write: false,
     logLevel: 'warning',
-    plugins: [relocation(home)],
+    plugins: [relocation(home, path)],
   });
-  const textOf = (ending) => outputFiles.find(({ path }) => path.endsWith(ending)).text;
+  const textOf = (ending) => outputFiles.find((file) => file.path.endsWith(ending)).text;
   const code = textOf('.js').replaceAll(`import("${LAZY}`, 'import("./');
-  const ending = restoredNames(code, modules, compiled) + noticesOf(home, metafile.inputs);
   const sources = modules.map((module) => compiled.get(module).text);
   const entrySource = readFileSync(join(home, 'src', sourceOf(ENTRY)), 'utf8');
   const body = isTuned ? withFastBindings(code, sources, entrySource) : code;
+  return {
+    code: (await withoutInnerComments(body)) + restoredNames(code, modules, compiled),
+    notices: noticesOf(home, metafile.inputs),
+    map: textOf('.map'),
+  };
+}
+
+/** The program keeps its names, for stack traces, and saves only the space between them. */
+async function bundleIoThread(home, compiled) {
+  const { code, notices } = await bundleOf(home, compiled, {
+    path: IO_THREAD,
+    modules: modulesOf(compiled, IO_THREAD),
+    input: { entryPoints: [`./src/${sourceOf(IO_THREAD)}`] },
+    isTuned: true,
+  });
+  const options = { minifyWhitespace: true, minifySyntax: true, lineLimit: 200, target: 'es2022' };
+  return (await transform(code, options)).code + notices;
+}
+
+/**
+ * Bundles the library in `home`. `compiled` has the `text`, `imports` and `exports` of each module
+ * by its path below `dist`. Returns the texts of the bundle, its source map and the re-exporting
+ * `modules`, by the same paths. With `isTuned`, `fast-bindings.mjs` rewrites the bundle.
+ */
+export async function bundleLibrary(home, compiled, isTuned = false) {
+  const modules = modulesOf(compiled, ENTRY);
+  // Several modules may export the same name, so the bundle numbers them: `$_0`, `$_1` and so on.
+  let count = 0;
+  const parts = modules.map((module) => ({
+    module,
+    pairs: namesOf(module, compiled).map((name) => [name, `$_${count++}`]),
+  }));
+  const reExport = (pairs, from) =>
+    `export { ${pairs.map((pair) => pair.join(' as ')).join(', ')} } from '${from}';\n`;
+  const contents = parts
+    .map(({ module, pairs }) => reExport(pairs, `./${sourceOf(module)}`))
+    .join('');
+  const input = { stdin: { contents, resolveDir: join(home, 'src') } };
+  const built = await bundleOf(home, compiled, { path: BUNDLE, modules, input, isTuned });
   const files = new Map([
-    [BUNDLE, `${await withoutInnerComments(body)}${ending}//# sourceMappingURL=${BUNDLE}.map\n`],
-    [`${BUNDLE}.map`, textOf('.map')],
+    [BUNDLE, `${built.code}${built.notices}//# sourceMappingURL=${BUNDLE}.map\n`],
+    [`${BUNDLE}.map`, built.map],
   ]);
   for (const { module, pairs } of parts) {
     const bundle = `${'../'.repeat(module.split('/').length - 1) || './'}${BUNDLE}`;
@@ -170,6 +201,7 @@ export async function bundleLibrary(home, compiled, isTuned = false) {
   for (const program of PROGRAMS.filter((one) => compiled.has(one))) {
     files.set(program, await bundleProgram(home, program));
   }
+  if (compiled.has(IO_THREAD)) files.set(IO_THREAD, await bundleIoThread(home, compiled));
   if (compiled.has(EMBEDDED)) files.set(EMBEDDED, await embeddedPrograms(home));
   return { files, modules };
 }

@@ -1,6 +1,11 @@
 import { Loan } from '../common/loans.js';
 import type { Timers } from '../common/runtime.js';
-import { ALIGNED_BYTES_MIN, allocatePageAligned, allocateShared } from '../runtime/page-aligned.js';
+import {
+  ALIGNED_BYTES_MIN,
+  allocateMapped,
+  allocatePageAligned,
+  allocateShared,
+} from '../runtime/page-aligned.js';
 import { BufferPool, roundedCapacity } from './buffer-pool.js';
 import { BufferStock } from './buffer-stock.js';
 
@@ -17,13 +22,14 @@ export class MessagePool {
   readonly #isShared: boolean;
   readonly #stock: BufferStock | undefined;
   #lentBytes = 0;
-  #isPageAligned = false;
+  #allocate: (capacity: number) => Uint8Array;
   /** Notices loans that were never released, which would use up the limit. */
   #unreturned: FinalizationRegistry<number> | undefined;
 
   /** `isShared`: other threads can see the buffers. */
   constructor(timers: Timers, isShared = false) {
     this.#isShared = isShared;
+    this.#allocate = isShared ? allocateShared : Buffer.allocUnsafeSlow;
     this.#stock = isShared ? undefined : new BufferStock(timers);
     this.#buffers = new BufferPool({
       capacityFor: roundedCapacity,
@@ -33,17 +39,26 @@ export class MessagePool {
     });
   }
 
+  /** A pool whose large buffers return to the system after a burst. @internal */
+  static mapped(timers: Timers): MessagePool {
+    const pool = new MessagePool(timers);
+    pool.#allocate = allocateMapped;
+    return pool;
+  }
+
   /** A pool whose large buffers suit direct I/O. @internal */
   static pageAligned(timers: Timers): MessagePool {
     const pool = new MessagePool(timers);
-    pool.#isPageAligned = true;
+    pool.#allocate = (capacity) =>
+      capacity >= ALIGNED_BYTES_MIN
+        ? allocatePageAligned(capacity)
+        : Buffer.allocUnsafeSlow(capacity);
     return pool;
   }
 
   /** The same in shared memory, for buffers that the calling thread lends out. @internal */
   static sharedPages(timers: Timers): MessagePool {
     const pool = new MessagePool(timers, true);
-    pool.#isPageAligned = true;
     pool.#unreturned = new FinalizationRegistry((capacity) => pool.writeOff(capacity));
     return pool;
   }
@@ -89,12 +104,5 @@ export class MessagePool {
   /** Accounts for a lent buffer that will not come back. @internal */
   writeOff(capacity: number): void {
     this.#lentBytes -= capacity;
-  }
-
-  #allocate(capacity: number): Uint8Array {
-    const isAligned = this.#isPageAligned && capacity >= ALIGNED_BYTES_MIN;
-    if (isAligned) return allocatePageAligned(capacity, this.#isShared);
-    if (this.#isShared) return allocateShared(capacity);
-    return Buffer.allocUnsafeSlow(capacity);
   }
 }

@@ -28,9 +28,15 @@ export function isPageAligned(bytes: Uint8Array, position: number): boolean {
 const MAPPED_BYTES_MIN = 128 * 1024;
 
 /**
- * Shared memory for a pool. A large buffer gets a mapping of its own, which returns to the system
- * when the buffer is collected. The C library would keep the freed memory of a burst for good.
+ * Memory for a pool. A large buffer gets a mapping of its own, which returns to the system when the
+ * buffer is collected. The C library would keep the freed memory of a burst for good.
  */
+export function allocateMapped(sizeBytes: number): Uint8Array {
+  if (sizeBytes >= MAPPED_BYTES_MIN) return allocatePageAligned(sizeBytes);
+  return Buffer.allocUnsafeSlow(sizeBytes);
+}
+
+/** The same in shared memory. */
 export function allocateShared(sizeBytes: number): Uint8Array {
   if (sizeBytes >= MAPPED_BYTES_MIN) return allocatePageAligned(sizeBytes, true);
   return new Uint8Array(new SharedArrayBuffer(sizeBytes));

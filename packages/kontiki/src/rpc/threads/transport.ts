@@ -2,6 +2,7 @@ import { type Logger, NULL_LOGGER } from '../../common/logger.js';
 import type { Runtime } from '../../common/runtime.js';
 import { nodeRuntime } from '../../runtime/node-runtime.js';
 import { GrpcTransport } from '../grpc/transport.js';
+import { MessagePool } from '../message-pool.js';
 import type {
   ChannelOptions,
   RpcChannel,
@@ -94,7 +95,13 @@ export class ThreadedTransport implements RpcTransport {
       standInMs: options.standInMs ?? 0,
       createThread: options.createThread ?? createWorker,
     };
-    this.#inline = new GrpcTransport({ runtime: this.#runtime, logger: this.#logger });
+    // A burst begins on this thread. Its buffers are of no use once the traffic has moved.
+    const pool = this.#elastic && MessagePool.mapped(this.#runtime.timers);
+    this.#inline = new GrpcTransport({
+      runtime: this.#runtime,
+      logger: this.#logger,
+      ...(pool && { pool }),
+    });
     this.#clients = new ThreadGroup({ ...common, name: 'rpc-client', size: options.clientThreads });
     this.#servers = new ThreadGroup({ ...common, name: 'rpc-server', size: options.serverThreads });
   }

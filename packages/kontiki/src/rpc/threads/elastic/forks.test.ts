@@ -26,6 +26,11 @@ describe('the forks that copy a socket', () => {
     assert.deepEqual(await run(1, 75), { events, failure: 'EPERM' });
   });
 
+  it('share a turn while their pauses add up to half of the limit', async () => {
+    const events = ['a', 'b', '114 ms', 'c', '82 ms'];
+    assert.deepEqual(await run(0.4, 75), { events, failure: 'EPERM' });
+  });
+
   it('do not begin if one pause could cause an election', async () => {
     const { events, failure } = await run(2, 75);
     assert.deepEqual(events, []);
@@ -48,6 +53,6 @@ describe('the forks that copy a socket', () => {
   });
 
   it('end when the server closes', async () => {
-    assert.deepEqual(await run(0, 75, 1), { events: ['a', '50 ms'], failure: undefined });
+    assert.deepEqual(await run(1, 75, 1), { events: ['a', '130 ms'], failure: undefined });
   });
 });

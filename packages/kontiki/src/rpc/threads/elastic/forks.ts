@@ -7,10 +7,12 @@ import type { MovableContext } from './pool-member.js';
 
 /** The pause of one fork for each gigabyte of resident memory, as measured on a 2 GHz core. */
 const PAUSE_MS_PER_GB = 40;
-/** The time between two forks, beyond twice their pause, in which heartbeats can be sent. */
+/** The time between two turns, beyond twice their pause, in which heartbeats can be sent. */
 const GAP_MS = 50;
+/** Each child takes five tasks while it lives. */
+const FORKS_PER_TURN_MAX = 4;
 
-/** Resolves after the latest fork and its gap. All ports of the process take turns. */
+/** Resolves after the latest turn and its gap. All ports of the process take turns. */
 let lastTurn: Promise<void> = Promise.resolve();
 
 /** Waits for all promises, and returns the error of the first one that was rejected. */
@@ -20,8 +22,10 @@ export async function firstFailureOf(all: readonly Promise<void>[]): Promise<Err
 }
 
 /**
- * Starts steps that each fork once, so far apart that their pauses do not add up. Starts none if a
- * single pause could cause an election. Returns the first failure, or the reason for not starting.
+ * Starts steps that each fork once, in turns that are so far apart that their pauses do not add up.
+ * Steps share a turn while their pauses stay well below the limit, because a saturated main thread
+ * is late for every turn. Starts none if a single pause could cause an election. Returns the first
+ * failure, or the reason for not starting.
  */
 export async function runForks(
   steps: readonly (() => Promise<void>)[],
@@ -38,11 +42,15 @@ export async function runForks(
     );
   }
   const results: Promise<Error | undefined>[] = [];
-  for (const step of steps) {
+  const harmless = Math.floor(pauseMsMax / 2 / Math.max(1, pauseMs));
+  const perTurn = Math.max(1, Math.min(FORKS_PER_TURN_MAX, harmless));
+  for (let at = 0; at < steps.length; at += perTurn) {
+    const together = steps.slice(at, at + perTurn);
     const turn = lastTurn.then(async () => {
       if (isCancelled()) return;
-      results.push(firstFailureOf([step()]));
-      await new Promise<void>((resolve) => runtime.timers.schedule(GAP_MS + 2 * pauseMs, resolve));
+      results.push(firstFailureOf(together.map((step) => step())));
+      const gapMs = GAP_MS + 2 * together.length * pauseMs;
+      await new Promise<void>((resolve) => runtime.timers.schedule(gapMs, resolve));
     });
     lastTurn = turn;
     await turn;

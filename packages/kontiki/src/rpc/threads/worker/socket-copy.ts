@@ -60,16 +60,18 @@ function notCopied(port: number, cause?: unknown): ConnectionError {
 /**
  * Node hangs at its startup if a limit on tasks refuses one of V8's threads, and such a child would
  * keep the port after this process was killed. So the child needs as few threads as Node allows.
+ * The child gets none of the variables for Node: with `NODE_EXTRA_CA_CERTS`, for example, three
+ * quarters of its time would go to certificates.
  */
 async function runChild(
   descriptor: number,
   args: readonly [port: number, backlog?: number],
   onCopy: (copy: unknown) => void,
 ): Promise<void> {
-  const { NODE_OPTIONS: _ofThisProgram, ...env } = process.env;
+  const env = Object.entries(process.env).filter(([name]) => !name.startsWith('NODE_'));
   try {
     const child = fork(new URL('./socket-copy-process.js', import.meta.url), args.map(String), {
-      env: { ...env, UV_THREADPOOL_SIZE: '1' },
+      env: { ...Object.fromEntries(env), UV_THREADPOOL_SIZE: '1' },
       execArgv: ['--v8-pool-size=1'],
       signal: AbortSignal.timeout(LIMIT_MS),
       killSignal: 'SIGKILL',
