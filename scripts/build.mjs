@@ -16,8 +16,9 @@ import { parseArgs } from 'node:util';
 import { build } from 'esbuild';
 import { cleanStale } from './clean-stale.mjs';
 import { unlessUnchanged } from './lib/build-stamp.mjs';
-import { bundleLibrary, withoutInnerComments } from './lib/bundle.mjs';
+import { bundleLibrary } from './lib/bundle.mjs';
 import { listFiles, REPOSITORY } from './lib/files.mjs';
+import { shrink } from './lib/shrink.mjs';
 import { bundleWeb } from './lib/web.mjs';
 import { inDependencyOrder, workspaces } from './lib/workspaces.mjs';
 
@@ -68,6 +69,19 @@ async function compile(home, sourceFolder, outFolder) {
   );
 }
 
+/** Replaces the texts in `outputs` of the published modules that are not among the `bundled`. */
+async function shrinkPublished(outputs, bundled) {
+  const isOwn = (name) => /(?<!\.test|\.test-support)\.js$/.test(name) && !bundled.has(name);
+  const replace = async (name) => {
+    const { code, map } = await shrink({
+      code: outputs.get(name),
+      map: outputs.get(`${name}.map`),
+    });
+    outputs.set(name, code).set(`${name}.map`, map);
+  };
+  await Promise.all([...outputs.keys()].filter(isOwn).map(replace));
+}
+
 /** Builds one source folder, and returns the number of its modules. */
 async function buildTree({ home, manifest }, sourceFolder, outFolder) {
   const compiled = await compile(home, sourceFolder, outFolder);
@@ -84,12 +98,7 @@ async function buildTree({ home, manifest }, sourceFolder, outFolder) {
       update(join(home, UNBUNDLED, module), outputs.get(module).replace(/^\/\/# source.*\n/m, ''));
       outputs.delete(`${module}.map`);
     }
-    const isPublished = (name) => isLibrary && /(?<!\.test|\.test-support)\.js$/.test(name);
-    await Promise.all(
-      [...outputs]
-        .filter(([name]) => isPublished(name) && !files.has(name))
-        .map(async ([name, text]) => outputs.set(name, await withoutInnerComments(text))),
-    );
+    if (isLibrary) await shrinkPublished(outputs, files);
     for (const [name, text] of files) outputs.set(name, text);
     generated = [...files.keys(), HELP];
   }

@@ -8,6 +8,7 @@ import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
+import { IO_THREAD } from './lib/bundle.mjs';
 import { listFiles, REPOSITORY } from './lib/files.mjs';
 
 const HOME = join(REPOSITORY, 'packages', 'kontiki');
@@ -64,6 +65,16 @@ function loadedBy(...args) {
 test('importing the library loads the entry file, the bundle and no package', () => {
   const loaded = loadedBy('--input-type=module', '-e', "import 'kontiki'");
   assert.deepEqual(loaded, ['index.js', 'library.js']);
+});
+
+test('an I/O thread loads its own program, and not the library', () => {
+  const program = readFileSync(join(HOME, 'dist', IO_THREAD), 'utf8').replaceAll('\\\n', '');
+  const imported = [...program.matchAll(/(?<!\.)\b(?:from|import)\s*\(?"([\w@.][^"]*)"/g)];
+  assert.ok(imported.length > 5);
+  assert.deepEqual(
+    imported.map(([, name]) => name).filter((name) => !name.startsWith('node:')),
+    [],
+  );
 });
 
 test('Netty RPC is not in the bundle, except for what loads it', () => {

@@ -16,7 +16,7 @@ import { includePackages, removeIncludedPackages } from './lib/included-packages
 import { linkedPaths, withoutDeadLinks } from './lib/links.mjs';
 import { unreachableDeclarations } from './lib/reachable-declarations.mjs';
 import { manualOf } from './lib/root-manifest.mjs';
-import { unusedStubs } from './lib/unused-stubs.mjs';
+import { unusedModules } from './lib/unused-modules.mjs';
 import { inDependencyOrder, manifestOf, workspaces } from './lib/workspaces.mjs';
 
 const home = realpathSync(process.cwd());
@@ -55,7 +55,7 @@ function build(...options) {
 /** No user's compiler reads half of the declarations, and no program imports most of the stubs. */
 function leaveOutUnreachableFiles() {
   for (const built of inDependencyOrder(workspaces(), [target])) {
-    const stubs = built.manifest.name === 'kontiki' ? unusedStubs(built.home) : [];
+    const stubs = built.manifest.name === 'kontiki' ? unusedModules(built.home) : [];
     const lines = [...unreachableDeclarations(built.home), ...stubs].map((path) => `/${path}\n`);
     writeFileSync(join(built.home, 'dist', '.npmignore'), lines.join(''));
   }

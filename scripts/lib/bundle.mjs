@@ -11,6 +11,7 @@ import { fileURLToPath } from 'node:url';
 import { build, transform } from 'esbuild';
 import { withFastBindings } from './fast-bindings.mjs';
 import { bundleProgram, EMBEDDED, embeddedPrograms, PROGRAMS } from './programs.mjs';
+import { shrink } from './shrink.mjs';
 
 /** The bundle, below `dist`. */
 export const BUNDLE = 'library.js';
@@ -24,7 +25,6 @@ export const IO_THREAD = 'rpc/threads/worker/main.js';
 const PROTOBUF = '@bufbuild/protobuf';
 /** Marks the target of a dynamic import, which stays outside of the bundle. */
 const LAZY = 'dist:';
-const INNER_COMMENT = /^ +(?:\/\*\*(?:[^*]|\*(?!\/))*\*\/|\/\/ .*)$/gm;
 const LAZY_DESCRIPTORS = fileURLToPath(new URL('./lazy-descriptors.mjs', import.meta.url));
 
 const sourceOf = (module) => module.replace(/\.js$/, '.ts');
@@ -102,22 +102,6 @@ function restoredNames(bundle, modules, compiled) {
     .join('');
 }
 
-/**
- * Empties the lines of the comments that the bundler keeps inside classes and objects. They are a
- * tenth of the bundle, which every process holds in memory. No code moves, so the source map holds.
- */
-export async function withoutInnerComments(code) {
-  const shorter = code.replace(INNER_COMMENT, (comment) => comment.replace(/[^\n]/g, ''));
-  if (shorter === code) return code;
-  const [before, after] = await Promise.all(
-    [code, shorter].map((text) => transform(text, { minifyWhitespace: true })),
-  );
-  if (before.code === after.code) return shorter;
-  throw new Error(
-    'a template string has a line that looks like a comment: write it in another way',
-  );
-}
-
 /** The copyright notices of the bundled dependency, which the bundler drops with all comments. */
 function noticesOf(home, inputs) {
   const notices = Object.keys(inputs)
@@ -150,11 +134,9 @@ async function bundleOf(home, compiled, { path, modules, input, isTuned }) {
   const sources = modules.map((module) => compiled.get(module).text);
   const entrySource = readFileSync(join(home, 'src', sourceOf(ENTRY)), 'utf8');
   const body = isTuned ? withFastBindings(code, sources, entrySource) : code;
-  return {
-    code: (await withoutInnerComments(body)) + restoredNames(code, modules, compiled),
-    notices: noticesOf(home, metafile.inputs),
-    map: textOf('.map'),
-  };
+  const named = body + restoredNames(code, modules, compiled);
+  const shrunk = await shrink({ code: named, map: textOf('.map') });
+  return { ...shrunk, notices: noticesOf(home, metafile.inputs) };
 }
 
 /** The program keeps its names, for stack traces, and saves only the space between them. */
