@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { lastingBytes, loanOf } from '../common/loans.js';
 import { ManualRuntime } from '../common/manual-runtime.test-support.js';
+import { isPageAligned } from '../runtime/page-aligned.js';
 import { MessagePool } from './message-pool.js';
 
 const MEBIBYTE = 1 << 20;
@@ -23,6 +24,14 @@ test('a buffer is reused only after its last reference is released', () => {
   assert.equal(second?.length, 1_000_100);
   loan?.retain().release();
   assert.equal(pool.idleBytes, 0, 'an old loan cannot return the buffer again');
+});
+
+test('only the buffers of a burst have mappings of their own', () => {
+  const pool = MessagePool.forBursts(new ManualRuntime().runtime.timers);
+  const isMapped = Array.from({ length: 10 }, () =>
+    isPageAligned(pool.lend(MEBIBYTE) as Uint8Array, 0),
+  );
+  assert.deepEqual(isMapped, [...Array(8).fill(false), true, true]);
 });
 
 test('a larger buffer serves if the message fills half of it', () => {

@@ -12,6 +12,8 @@ import { BufferStock } from './buffer-stock.js';
 const IDLE_BYTES_MAX = 256 * 1_024 * 1_024;
 /** V8 ignores shared memory when it schedules garbage collection, so it needs its own limit. */
 const SHARED_BYTES_MAX = 256 * 1_024 * 1_024;
+/** With more than this lent at once, the load is a burst. */
+const BURST_BYTES = 8 * 1_024 * 1_024;
 
 /**
  * Lends buffers for large messages. A new buffer costs page faults, and V8 marks its whole
@@ -39,10 +41,16 @@ export class MessagePool {
     });
   }
 
-  /** A pool whose large buffers return to the system after a burst. @internal */
-  static mapped(timers: Timers): MessagePool {
+  /**
+   * A pool whose buffers for a burst return to the system afterwards. Those buffers are resizable,
+   * which `fetch` refuses on Node 20, so a light load gets ordinary ones.
+   *
+   * @internal
+   */
+  static forBursts(timers: Timers): MessagePool {
     const pool = new MessagePool(timers);
-    pool.#allocate = allocateMapped;
+    pool.#allocate = (capacity) =>
+      pool.#lentBytes > BURST_BYTES ? allocateMapped(capacity) : Buffer.allocUnsafeSlow(capacity);
     return pool;
   }
 

@@ -96,7 +96,7 @@ export class ThreadedTransport implements RpcTransport {
       createThread: options.createThread ?? createWorker,
     };
     // A burst begins on this thread. Its buffers are of no use once the traffic has moved.
-    const pool = this.#elastic && MessagePool.mapped(this.#runtime.timers);
+    const pool = this.#elastic?.servers ? MessagePool.forBursts(this.#runtime.timers) : undefined;
     this.#inline = new GrpcTransport({
       runtime: this.#runtime,
       logger: this.#logger,
