@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import {
   isCorruption,
+  type RaftClientRequest,
   type RaftGroupId,
   RaftLogIOException,
   type RaftServer,
@@ -148,7 +149,8 @@ export class Datanode implements DatanodeRole {
     const shared = { environment, containers, connections, nodeId: node.id, onNews };
     const memory: LeaderMemory = { pendingBytes: 0 };
     const fetches = new Semaphore(MAX_FETCHES);
-    const pipelines = new Pipelines({ ...shared, memory, fetches }, this.raft);
+    const isLocal = (request: RaftClientRequest): boolean => this.writes.hasSent(request);
+    const pipelines = new Pipelines({ ...shared, memory, fetches, isLocal }, this.raft);
     const connect = (peer: NodeRef) => (peer.id === node.id ? this.reads : connections.to(peer));
     const shardWrites = new ShardWrites(environment, containers);
     this.#rebuilding = { ...shared, ...rebuildReads(shared, () => this.reads) };

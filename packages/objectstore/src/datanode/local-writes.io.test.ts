@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
-import { NULL_LOGGER, nodeRuntime } from 'kontiki';
+import { NULL_LOGGER, nodeRuntime, RaftGroupId } from 'kontiki';
 import type { BlockRef, Pipeline } from '../model/blocks.js';
+import { chunkOf } from '../model/checksums.js';
+import { frameRequest } from '../proto/datanode-request.js';
+import { Command, createRequest } from '../proto/datanode-types.js';
 import { type BlockClientOptions, createBlockClient } from '../rpc/datanode/index.js';
 import { Datanodes, KIB, MIB, type TestNode, until } from './datanodes.test-support.js';
 
@@ -72,6 +75,44 @@ test('the blocks of a leader and of a follower reach all members without a fetch
     cluster.nodes.map((node) => node.metric('fetched')),
     [0, 0, 0],
   );
+});
+
+test('only the bytes that a socket has carried are verified again', async () => {
+  const verifiers = new Set<TestNode>();
+  // A datanode with threads offers them all the bytes that it verifies.
+  const checksumPlatform = (node: TestNode) => ({
+    suits: () => !verifiers.add(node),
+    start: () => assert.fail('a thread is started'),
+  });
+  await using cluster = await Datanodes.start(3, {
+    settings: { portThreads: 1 },
+    checksumPlatform,
+  });
+  const pipeline = { ...(await cluster.pipeline()), level: 2 };
+  const group = RaftGroupId.parse(pipeline.id);
+  await cluster.write(pipeline, CONTAINER, 4 * KIB);
+  await until('all have verified a remote write', () => verifiers.size === 3);
+  const leaderId = await cluster.node(0).role?.writes.leaderOf(group);
+  const leader = cluster.nodes.find(({ ref }) => ref.id === leaderId) as TestNode;
+  verifiers.clear();
+  await using client = clientAt(cluster, leader);
+  const written = await client.write(pipeline, 4 * KIB);
+  await until('the followers have verified it', () => verifiers.size >= 2);
+  assert.equal(verifiers.has(leader), false);
+  await assertHeld(cluster, [written]);
+});
+
+test('a write in process is refused if it lacks bytes of its chunk', async () => {
+  await using cluster = await Datanodes.start(1);
+  const [node, pipeline] = [cluster.node(0), await cluster.pipeline()];
+  await cluster.write(pipeline, CONTAINER, KIB);
+  const bytes = randomBytes(KIB);
+  const request = createRequest(Command.PutSmallFile, CONTAINER, cluster.newLocalId());
+  request.chunk = chunkOf(0, bytes);
+  request.chunks = [request.chunk];
+  const frame = frameRequest(request, [bytes.subarray(1)]);
+  const reply = await node.role?.writes.submit(RaftGroupId.parse(pipeline.id), frame);
+  assert.match(`${reply?.exception?.message}`, /does not match its length/);
 });
 
 test('a write in process gives up on a datanode that hangs', async () => {

@@ -1,6 +1,7 @@
 import {
   ClientId,
   type RaftClientReply,
+  type RaftClientRequest,
   type RaftGroupId,
   type RaftServer,
   ReplicationLevel,
@@ -19,8 +20,8 @@ export interface LocalWritesDependencies {
 }
 
 /**
- * The write ports for a client in the datanode's own process. Its requests pass the same checks,
- * and become durable by the same steps, as those that come through a socket.
+ * The write ports for a client in the datanode's own process. Its requests are admitted by the same
+ * rules, and become durable by the same steps, as those that come through a socket (spec: O-37a).
  */
 export class LocalWrites implements WriteTarget {
   readonly #deps: LocalWritesDependencies;
@@ -36,6 +37,11 @@ export class LocalWrites implements WriteTarget {
 
   get nodeId(): string {
     return this.#server.id;
+  }
+
+  /** A request from a socket never has this very object, even if its id has the same bytes. */
+  hasSent({ clientId }: RaftClientRequest): boolean {
+    return clientId === this.#clientId;
   }
 
   async leaderOf(groupId: RaftGroupId): Promise<string | undefined> {

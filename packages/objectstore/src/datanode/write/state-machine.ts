@@ -2,6 +2,7 @@ import {
   BaseStateMachine,
   type LogEntry,
   logDataOf,
+  type RaftClientRequest,
   type RaftPeer,
   ResourceUnavailableException,
   type RoleInfo,
@@ -49,6 +50,8 @@ export interface PipelineMachineDependencies
     Pick<EntryDataDependencies, 'connections' | 'fetches'> {
   readonly nodeId: string;
   readonly memory: LeaderMemory;
+  /** Whether a writer in this process has sent the request. */
+  isLocal(request: RaftClientRequest): boolean;
   /** The pipeline's report has changed. */
   onNews(): void;
 }
@@ -167,7 +170,14 @@ export class PipelineMachine extends BaseStateMachine {
       checkWrite(request);
       context.stateMachineContext = newWrite(request);
       context.stateMachineData = request.command === Command.PutBlock ? COMMIT_MARKER : data;
-      if (request.command !== Command.PutBlock) return this.#verify(request, data);
+      if (request.command !== Command.PutBlock) {
+        const { clientRequest } = context;
+        if (!clientRequest || !this.#deps.isLocal(clientRequest))
+          return this.#verify(request, data);
+        // The writer has just computed the checksums from these bytes (spec: O-37a).
+        checkMatch(request, data.length === request.chunk?.length);
+        return undefined;
+      }
       const container = writableContainer(containers, this.#id, request);
       const unknown = unknownChunks(container, request).filter(
         (chunk) => !this.#isVerifying(request, chunk),
