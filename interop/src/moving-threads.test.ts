@@ -11,7 +11,7 @@ const LARGE = '.'.repeat(40_000);
 /** Kontiki's members run in this process, whose main thread is as busy as the test says. */
 const machine = { isBusy: false };
 const pool = replaceSharedPool({
-  ...{ threadsMax: 2, checkMs: 50, spareCores: () => 8, processCores: () => 0 },
+  ...{ threadsMax: 2, checkMs: 50, spareCores: () => 8, mainCores: () => 0 },
   mainBusy: () => Number(machine.isBusy),
   threadBusy: () => (machine.isBusy ? 0.5 : 0),
 });

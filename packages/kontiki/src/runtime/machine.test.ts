@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { controlGroupLimits, spareCoresMeter } from './machine.js';
+import { controlGroupLimits, spareCoresMeter, threadCoresMeter } from './machine.js';
 
 const GIB = 1024 ** 3;
 
@@ -28,6 +28,14 @@ describe('the means of a process', () => {
       'memory/a/memory.limit_in_bytes': `${GIB}\n`,
     };
     assert.deepEqual(limitsOf(unit), { cores: 2, memoryBytes: GIB });
+  });
+
+  it("counts the calling thread's own CPU time, and else that of the process", () => {
+    const [own, ofProcess] = [threadCoresMeter(() => '5000000 1 1\n'), threadCoresMeter(() => '')];
+    const start = process.cpuUsage();
+    while (process.cpuUsage(start).user === 0);
+    assert.equal(own(), 0);
+    assert.ok(ofProcess() > 0);
   });
 
   it('counts no idle core that the quota of the process would not let it use', () => {

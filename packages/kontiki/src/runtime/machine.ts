@@ -66,15 +66,27 @@ export function busyMeter(): () => number {
   };
 }
 
-/** Each call returns the CPU time of the process since the last call, in cores. */
-export function processCoresMeter(): () => number {
-  let last = { atMs: performance.now(), usage: process.cpuUsage() };
+function processCpuMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1_000;
+}
+
+function coresMeter(cpuMs: () => number): () => number {
+  let last = { atMs: performance.now(), usedMs: cpuMs() };
   return () => {
     const before = last;
-    last = { atMs: performance.now(), usage: process.cpuUsage() };
-    const usedUs = last.usage.user + last.usage.system - before.usage.user - before.usage.system;
-    return usedUs / 1_000 / (last.atMs - before.atMs) || 0;
+    last = { atMs: performance.now(), usedMs: cpuMs() };
+    return (last.usedMs - before.usedMs) / (last.atMs - before.atMs) || 0;
   };
+}
+
+/**
+ * Each call returns the CPU time of this thread since the last call, in cores. Where the system
+ * does not tell that, it returns the time of the whole process.
+ */
+export function threadCoresMeter(read = textOf): () => number {
+  const threadCpuMs = (): number => Number.parseInt(read('/proc/thread-self/schedstat'), 10) / 1e6;
+  return coresMeter(threadCpuMs() > 0 ? threadCpuMs : processCpuMs);
 }
 
 /**
@@ -82,7 +94,7 @@ export function processCoresMeter(): () => number {
  * `allowedCores` would let it use them.
  */
 export function spareCoresMeter(allowedCores: number): () => number {
-  const usedCores = processCoresMeter();
+  const usedCores = coresMeter(processCpuMs);
   let last = { idle: 0, total: 0 };
   return () => {
     const all = cpus().map(({ times }) => times);

@@ -16,7 +16,7 @@ const SAMPLE_MS = 100;
 const isBusy = (): boolean => performance.now() % (BUSY_MS + CALM_MS) < BUSY_MS;
 
 replaceSharedPool({
-  ...{ threadsMax: 2, checkMs: 15, spareCores: () => 8, processCores: () => 0 },
+  ...{ threadsMax: 2, checkMs: 15, spareCores: () => 8, mainCores: () => 0 },
   mainBusy: () => Number(isBusy()),
   threadBusy: () => Number(isBusy()),
 });

@@ -12,7 +12,7 @@ import { startStreamCluster, text } from './stream-machine.test-support.js';
 
 const machine = { isBusy: false };
 const pool = replaceSharedPool({
-  ...{ threadsMax: 2, checkMs: 20, spareCores: () => 8, processCores: () => 0 },
+  ...{ threadsMax: 2, checkMs: 20, spareCores: () => 8, mainCores: () => 0 },
   mainBusy: () => Number(machine.isBusy),
   threadBusy: () => (machine.isBusy ? 0.5 : 0),
 });

@@ -6,8 +6,8 @@ import { askForCollection } from '../../../runtime/collect-garbage.js';
 import {
   busyMeter,
   machineMeans,
-  processCoresMeter,
   spareCoresMeter,
+  threadCoresMeter,
 } from '../../../runtime/machine.js';
 import { nodeRuntime } from '../../../runtime/node-runtime.js';
 import { ToThread } from '../protocol.js';
@@ -31,7 +31,7 @@ export interface PoolMachine {
   threadBusy(reported: number): number;
   /** Each of these returns its mean since its last call. */
   mainBusy(): number;
-  processCores(): number;
+  mainCores(): number;
   spareCores(): number;
 }
 
@@ -179,7 +179,7 @@ export class ElasticPool implements MemberPool {
     if (this.#starting.length > 0) return;
     const loads =
       threads.length === 0
-        ? [mainLoadOf(main, this.#machine.processCores())]
+        ? [mainLoadOf(main, this.#machine.mainCores())]
         : threads.map(threadLoadOf);
     const mayStart = this.#checks >= this.#startsFromCheck;
     this.#demand.observe(loads, () => (mayStart ? this.#machine.spareCores() : 0));
@@ -301,7 +301,7 @@ function poolOfThisMachine(): ElasticPool | undefined {
     createThread: createWorker,
     threadBusy: (reported) => reported,
     mainBusy: busyMeter(),
-    processCores: processCoresMeter(),
+    mainCores: threadCoresMeter(),
     spareCores: spareCoresMeter(cores),
   });
 }

@@ -25,12 +25,12 @@ const bytesOf = (flows: readonly FlowFacts[]): number =>
   flows.reduce((sum, { bytesPerSecond }) => sum + bytesPerSecond, 0);
 
 /**
- * The load of the main thread while no I/O thread serves. `processCores` is the CPU time of the
- * process, which is below `busy` if the thread waits for a core or is throttled.
+ * The load of the main thread while no I/O thread serves. `mainCores` is its CPU time, which is
+ * below `busy` if the thread waits for a core or is throttled.
  */
-export function mainLoadOf({ busy, flows }: ThreadFacts<FlowFacts>, processCores: number): Load {
+export function mainLoadOf({ busy, flows }: ThreadFacts<FlowFacts>, mainCores: number): Load {
   const bytes = bytesOf(flows);
-  const isBulk = bytes >= BULK_BYTES_PER_CPU_SECOND * Math.min(busy, processCores);
+  const isBulk = bytes >= BULK_BYTES_PER_CPU_SECOND * Math.min(busy, mainCores);
   // Even a single connection is worth a thread, and its leader may turn it into several.
   return { busy, requests: isBulk ? bytes : 0, connections: 4 * flows.length };
 }

@@ -15,7 +15,7 @@ export function testPool(
   const machine = {
     mainIsBusy: false,
     checks: 0,
-    ...{ threadsMax, checkMs: 20, spareCores: () => 8, processCores: () => 0 },
+    ...{ threadsMax, checkMs: 20, spareCores: () => 8, mainCores: () => 0 },
     // On a busy test machine, even an idle thread seldom has 120 calm checks in a row.
     threadBusy: (reported: number): number => (machine.mainIsBusy ? reported : 0),
     mainBusy: () => {
