@@ -6,7 +6,7 @@ import { shrink } from './lib/shrink.mjs';
 
 const compile = (source) => transformSync(source, { loader: 'ts', sourcemap: true });
 
-test('shrunk code has tabs and no inner comments, and its map leads to the same source', async () => {
+test('shrunk code has tabs and no inner comments, and its map still holds', async () => {
   const source = 'class A {\n  /** Fails. */\n  f(): void {\n    a();\n    b(c());\n  }\n}\n';
   const { code, map } = await shrink(compile(source));
   assert.equal(code, 'class A {\n\n\tf() {\n\t\ta();\n\t\tb(c());\n\t}\n}\n');
