@@ -75,6 +75,8 @@ export class Mirror {
   readonly copies: Copies;
   /** After a forced startup: why these drives could not start the node by themselves. */
   doubt: Survey['doubt'];
+  /** The folders that the startup has left out, because their mirror records are corrupt. */
+  readonly damaged: Survey['damaged'];
   /** The node's id, if an earlier first startup has ended before it stored anything. */
   readonly unfinishedId: string | undefined;
   readonly identify: SurveyRequest['identify'];
@@ -103,6 +105,7 @@ export class Mirror {
     this.places = places;
     this.copies = copies;
     this.doubt = found.doubt;
+    this.damaged = found.damaged;
     this.unfinishedId = found.unfinishedId;
     this.fileSystem = routedFileSystem(choose);
     this.engine = mirroredEngine(platform.copyEngine, copies, root);

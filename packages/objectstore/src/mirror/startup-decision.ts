@@ -99,6 +99,12 @@ type Stamped = Found & { readonly stamp: Stamp };
 const hasRoster = (one: Found): one is Stamped => one.stamp !== undefined && !isBlank(one.stamp);
 const isUsable = ({ problem }: Found): boolean => problem === undefined;
 
+/** The paths of the folders whose mirror record is there, but is corrupt. */
+export const withDamagedRecords = (found: readonly Found[]): string[] =>
+  found
+    .filter(({ stamp, names }) => stamp === undefined && names.includes(STAMP_FILE))
+    .map(({ path }) => path);
+
 /** A forced startup, as by `restore`, takes the best copy that is present. */
 export function decideStartup(found: readonly Found[], isForced: boolean): Decision {
   const named = found.filter(({ isNamed }) => isNamed);
@@ -209,9 +215,7 @@ function chooseCopies(
     best: hasLatest ? 'latest' : hasOutdated ? 'outdated' : 'none',
     images: goneBack.map(({ path }) => path),
     unusable: found.filter((one) => !isUsable(one)),
-    damaged: found
-      .filter(({ stamp, names }) => stamp === undefined && names.includes(STAMP_FILE))
-      .map(({ path }) => path),
+    damaged: withDamagedRecords(found),
   };
   if (!isForced && !isProven) return missing;
   const roster = hasLatest ? latest : (older ?? latest);

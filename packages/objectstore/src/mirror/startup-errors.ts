@@ -49,6 +49,9 @@ export function unusable(
   return new StoreError('InvalidConfiguration', `${what}. ${next}`, { cause });
 }
 
+export const describeDamagedRecord = (folder: string): string =>
+  `${folder}/${STAMP_FILE} is damaged, so that folder does not count`;
+
 interface Present {
   readonly images?: readonly string[];
   readonly damaged?: readonly string[];
@@ -69,7 +72,7 @@ export function drivesMissing(
   const causes = [
     images.length > 0 &&
       `The metadata in ${images.join(', ')} has gone back to an earlier image, and does not count`,
-    ...damaged.map((path) => `${path}/${STAMP_FILE} is damaged, so that folder does not count`),
+    ...damaged.map(describeDamagedRecord),
     denied && `${denied.path} cannot be used: ${messageOf(denied.problem)}`,
     permissionAdviceFor(denied?.problem),
   ];

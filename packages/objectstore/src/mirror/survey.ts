@@ -16,6 +16,7 @@ import {
   type Found,
   type Identity,
   pathsToRead,
+  withDamagedRecords,
 } from './startup-decision.js';
 import { drivesMissing, errorOf, unusable } from './startup-errors.js';
 import type { Root } from './trees.js';
@@ -44,14 +45,24 @@ export interface Survey {
   readonly doubt?: Doubt | undefined;
   /** The id in the blank records of a first startup that has ended before it stored anything. */
   readonly unfinishedId?: string | undefined;
+  /** The folders that do not count, because their mirror records are corrupt. */
+  readonly damaged: readonly string[];
 }
+
+type Choice = Omit<Survey, 'damaged'>;
 
 export const placeOfDisk = (disk: string): string => join(disk, 'metadata');
 
 export async function survey(request: SurveyRequest): Promise<Survey> {
+  const found = await gather(request);
+  const choice = await choose(request, found);
+  const isUnused = (path: string): boolean => !choice.members.includes(request.placeAt(path));
+  return { ...choice, damaged: withDamagedRecords(found).filter(isUnused) };
+}
+
+async function choose(request: SurveyRequest, found: readonly Found[]): Promise<Choice> {
   const { directory, isForced, placeAt } = request;
   const placesOf = (folders: readonly Found[]) => folders.map(({ path }) => placeAt(path));
-  const found = await gather(request);
   let decision = decideStartup(found, isForced);
   if (decision.kind === 'copies') {
     const chosen = placesOf([...decision.members, ...decision.images]);
@@ -178,7 +189,7 @@ async function lockSole({ directory, needsFolders }: SurveyRequest, sole: Place)
 async function beginAgain(
   { directory, placeAt }: SurveyRequest,
   { folders, otherwise }: Extract<Decision, { kind: 'no-copy' }>,
-): Promise<Survey> {
+): Promise<Choice> {
   const places = folders.map(({ path }) => placeAt(path));
   await Promise.all(places.filter((place) => place !== directory).map(lock));
   const usable = places.filter(({ problem }) => problem === undefined);

@@ -296,6 +296,19 @@ test('restore names the missing drives that may have later writes', async () => 
   assert.match(warnings.join(), /last seen at \S+-a\/metadata.* may have later writes/);
 });
 
+test('restore names a damaged mirror record, and does not ask to mount its drive', async () => {
+  await using node = await setUp();
+  await node.fill('key', 3);
+  await node.client().admin.backUpToDisks();
+  await node.stop();
+  const [damaged, ...away] = node.disks.map((disk) => `${disk}/metadata`).filter(existsSync);
+  writeFileSync(`${damaged}/mirror.json`, '{"format');
+  for (const folder of away) rmSync(folder, { recursive: true });
+  const { warnings } = await node.restore();
+  assert.ok(warnings.some((text) => text.startsWith(`${damaged}/mirror.json is damaged`)));
+  assert.ok(!warnings.some((text) => text.includes(damaged) && text.includes('mount')));
+});
+
 test('restore does without a dead drive that no --disk names (O-137d)', async () => {
   await using node = await setUp();
   await node.fill('key', 10);

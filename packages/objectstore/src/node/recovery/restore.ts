@@ -26,6 +26,13 @@ import { isIntact, judgeDamage } from '../startup/start-plan.js';
 import { examineMember, type MemberCondition } from './condition.js';
 import { type ReadableLog, reachOf } from './readable-log.js';
 import { findRemains, noBackup, type Remains } from './remains.js';
+import {
+  hasSurvived,
+  noIndex,
+  othersAreDown,
+  survivorWarning,
+  unusedDriveWarnings,
+} from './restore-messages.js';
 import type { PlannedBackup, RestorePlan, RestoreRequest } from './restore-plan.js';
 import {
   type Caller,
@@ -365,11 +372,7 @@ class Restore {
     if (address !== node.address) {
       this.#warn(`the node keeps its address. Start it with --moved ${address}=${node.address}`);
     }
-    const { doubt, copies } = this.#directory.mirror;
-    if (doubt !== undefined && copies.missingPaths.length > 0) {
-      const what = `the drives last seen at ${copies.missingPaths.join(', ')} are not used`;
-      this.#warn(`${what}, and may have later writes. If they still work, mount them instead`);
-    }
+    this.#warnings.push(...unusedDriveWarnings(this.#directory.mirror));
     const { combined } = this.#staging;
     const damage = [...leftovers.files.problems].map(([path, problem]) => `${path} ${problem}`);
     const replaced = [...(change.record?.formerRoles ?? []), ...this.#staging.roles];
@@ -411,47 +414,9 @@ function otherMembers(
   return [...members].filter((member) => member !== address);
 }
 
-function othersAreDown(
-  { backup }: Remains,
-  others: readonly string[],
-  broken: readonly ServiceName[],
-): StoreError {
-  const names = broken.map((name) => name.toUpperCase()).join(' and the ');
-  return new StoreError(
-    'PreconditionFailed',
-    `the ${names} of this node cannot be used, and no leader answers at ${others.join(', ')}. ` +
-      'Start those nodes, and repeat the command. If too few of them are left, run `recover` on ' +
-      `one that is. If none is, go back to a backup with --from ${backup?.path ?? 'FILE'}`,
-  );
-}
-
 function survivorAmong(nodes: readonly Member[], { id }: ClusterDescription): Member | undefined {
   return nodes.find(
     ({ address, cluster, succession }) =>
       cluster.id === id && succession === undefined && cluster.om.includes(address),
   );
-}
-
-function hasSurvived(survivor: Member): StoreError {
-  return new StoreError(
-    'PreconditionFailed',
-    `${survivor.address} still has the OM, which a backup would replace with an earlier state. ` +
-      'Start the other members. If too few of them are left, stop that node, run `recover` on ' +
-      'it, and start it. Then start this node',
-  );
-}
-
-function survivorWarning(others: readonly string[]): string {
-  const what = `if any of ${others.join(', ')} still has its metadata, that is later than a backup`;
-  return `${what}. Start those nodes or run \`recover\` on one, and then repeat this command`;
-}
-
-function noIndex(disks: readonly string[]): StoreError {
-  const what = 'the block index of this node is missing or corrupt';
-  const why =
-    disks.length === 0
-      ? 'no --disk was named'
-      : `there is no usable backup of it on ${disks.join(', ')}`;
-  const next = 'Name every --disk of the node. If the store has other nodes, bring them up first';
-  return new StoreError('InvalidArgument', `${what}, and ${why}. ${next}`);
 }
