@@ -124,8 +124,11 @@ function replicaWatch() {
   const indexed = new Map<Machine, Set<string>>();
   /** Those of its former indexes, for each file that existed in their time. */
   const formerlyIndexed = new WeakMap<SimInode, ReadonlySet<string>[]>();
-  /** The containers whose copy to a machine has not finished, and so is no replica yet. */
-  const unfinished = new Set<string>();
+  /**
+   * The containers whose copy to a machine has not finished, and so is no replica yet. Each has the
+   * keys that the copy has added to `indexed`.
+   */
+  const unfinished = new Map<string, string[]>();
   /** The new rows of each machine's last batch, which its process may not have outlived. */
   const latest = new Map<Machine, { process: unknown; keys: string[] }>();
   const forgetLostBatch = (machine: Machine): void => {
@@ -159,19 +162,28 @@ function replicaWatch() {
     },
     onBatch(machine, database, batch) {
       if (database !== 'datanode') return;
+      const keys = indexed.get(machine) ?? new Set();
+      const abandoned: string[] = [];
       for (const [key, row] of changesOf(batch, CONTAINERS)) {
         const name = `${machine.host} ${numberOfKey(key)}`;
+        const copied = unfinished.get(name) ?? [];
+        if (row === undefined) abandoned.push(...copied);
         const before = durableRow(machine, ['datanode', CONTAINERS], key);
         const isDropped = row?.state === 'deleted';
-        if ((isDropped ? before : row)?.state === 'copying') unfinished.add(name);
+        if ((isDropped ? before : row)?.state === 'copying') unfinished.set(name, copied);
         else if (!isDropped) unfinished.delete(name);
       }
-      const keys = indexed.get(machine) ?? new Set();
       indexed.set(machine, keys);
       forgetLostBatch(machine);
       const isNew = (key: string): boolean => key.startsWith(BLOCKS.prefix) && !keys.has(key);
       const added = [...batch.keys()].filter(isNew);
-      for (const key of added) keys.add(key);
+      for (const key of added) {
+        keys.add(key);
+        const containerKey = key.slice(BLOCKS.prefix.length, -numberKey(0).length);
+        unfinished.get(`${machine.host} ${numberOfKey(containerKey)}`)?.push(key);
+      }
+      // A pipeline may create the container again, and its replica has never had those blocks.
+      for (const key of abandoned) keys.delete(key);
       latest.set(machine, {
         process: machine.process,
         keys: added.filter((key) => batch.get(key)),
