@@ -215,7 +215,7 @@ export class Manager implements Omit<ScmApi, 'listDeleting'> {
     checkPolicy(cluster, policy, ifUnset);
     if (isCheck !== true && policy !== cluster.policy) {
       cluster.setPolicy(policy);
-      this.#converter.closeUsed();
+      this.#converter.closeForPolicy(ifUnset === true);
       this.#codedWrites.maintain();
       this.#maintain(REVIEWS_PER_CALL);
     }

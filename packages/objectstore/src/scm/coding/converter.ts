@@ -40,9 +40,15 @@ export class Converter {
     }
   }
 
-  /** Closes the open replicated containers with data, so that they follow a new policy. */
-  closeUsed(): void {
-    for (const [id] of [...usedToCode(this.#cluster)]) this.#cluster.closeContainer(id);
+  /**
+   * Closes the open replicated containers, so that their data follows a new policy. A container
+   * that seems empty may have blocks that no heartbeat has reported yet. Only a store's first policy
+   * leaves such containers open, so that the first uploads need not wait for new ones.
+   */
+  closeForPolicy(isFirst: boolean): void {
+    const cluster = this.#cluster;
+    const containers = isFirst ? usedToCode(cluster) : unclosedToCode(cluster);
+    for (const [id] of [...containers]) cluster.closeContainer(id);
   }
 
   #start(container: ContainerState): void {
@@ -134,14 +140,18 @@ export function isUnconverted(view: ClusterView, { row }: ContainerState): boole
   return wholeBytesOf(reportedOf(view, row.id)) > 0;
 }
 
-/** The unclosed replicated containers that have data and are to be coded, with their sizes. */
-export function* usedToCode(view: ClusterView): Generator<readonly [number, number]> {
+/** The unclosed replicated containers that are to be coded, with their reported sizes. */
+function* unclosedToCode(view: ClusterView): Generator<readonly [number, number]> {
   for (const { containerIds } of view.pipelines.values()) {
     for (const id of containerIds) {
       const row = view.containers.get(id)?.row;
       if (row === undefined || wantedCodeOf(view, row) === undefined) continue;
-      const bytes = Math.max(0, ...view.index.of(id).map(({ report }) => report.usedBytes));
-      if (bytes > 0) yield [id, bytes];
+      yield [id, Math.max(0, ...view.index.of(id).map(({ report }) => report.usedBytes))];
     }
   }
+}
+
+/** The unclosed replicated containers that have data and are to be coded, with their sizes. */
+export function* usedToCode(view: ClusterView): Generator<readonly [number, number]> {
+  for (const [id, bytes] of unclosedToCode(view)) if (bytes > 0) yield [id, bytes];
 }
