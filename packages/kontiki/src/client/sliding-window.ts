@@ -7,7 +7,6 @@ import {
   NotLeaderException,
   type RaftException,
   StreamException,
-  TimeoutIOException,
 } from '../protocol/exceptions.js';
 import type { CallId, RaftPeerId } from '../protocol/ids.js';
 import type { RaftClientReply } from '../protocol/requests.js';
@@ -21,7 +20,7 @@ import type { ClientCore } from './client-core.js';
 import type { OrderedCall } from './ordered-call.js';
 import { isRejected } from './rejection.js';
 import { Attempts } from './retry.js';
-import { isSilentFailure, SUSPECT_MS, UnansweredRead } from './unanswered-read.js';
+import { isSilentFailure, SUSPECT_MS, UnansweredRead, wasNeverSent } from './unanswered-read.js';
 
 /** Larger content is sent from the caller's memory, where that is safe. */
 const COPIED_BYTES_MAX = 64 * 1_024;
@@ -161,7 +160,8 @@ export class SlidingWindow implements RequestStreamListener {
       this.#pump();
       return;
     }
-    if (isSilentFailure(error)) this.#rejectSuspects(inFlight, serverId, error);
+    const mayBeBlocked = isSilentFailure(error) && !wasNeverSent(error);
+    if (mayBeBlocked) this.#rejectSuspects(inFlight, serverId, error);
     const isOfFirst = this.#isOfFirst(inFlight, error);
     const first = this.#calls.at(0);
     const awaited = this.#countAwaited(inFlight);
@@ -447,8 +447,7 @@ export class SlidingWindow implements RequestStreamListener {
   }
 
   #onTimeout(): void {
-    const serverId = this.#connection?.peer.id ?? '';
-    this.#stream?.fail(new TimeoutIOException(`no reply from ${serverId} in time`), true);
+    if (this.#connection !== undefined) this.#stream?.fail(this.#connection.timeoutError(), true);
   }
 }
 

@@ -4,6 +4,7 @@ import {
   isSilentFailure,
   SUSPECT_MS,
   UnansweredRead,
+  wasNeverSent,
 } from '../client/unanswered-read.js';
 import { printable } from '../common/printable.js';
 import type { Runtime } from '../common/runtime.js';
@@ -112,7 +113,7 @@ export class QuerySender {
     } catch (error) {
       if (isDeclined(error)) return undefined;
       if (!(error instanceof Error) || !isSilentFailure(error)) throw error;
-      if (isQuick || clock.nowMs() - fromMs < SUSPECT_MS) return undefined;
+      if (isQuick || wasNeverSent(error) || clock.nowMs() - fromMs < SUSPECT_MS) return undefined;
       return this.#awaitMember(query, member, ask, error);
     }
   }

@@ -2,6 +2,7 @@ import { connect as connectTcp, isIP, type Socket, type TcpNetConnectOpts } from
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { messageOf, toError } from '../../common/errors.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
+import { withFacts } from '../connection-facts.js';
 import { dial } from '../dial.js';
 import type { ClientTlsContext } from '../tls/contexts.js';
 import { TlsPeer } from '../tls/peer.js';
@@ -83,7 +84,7 @@ export class ClientSession {
       // Data that arrived during a process pause is read first.
       runtime.timers.defer(() => {
         if (this.#state !== 'connecting') return;
-        this.destroy(`${this.#step}: no answer within ${limits.connectTimeoutMs} ms`);
+        this.#giveUp(`${this.#step}: no answer within ${limits.connectTimeoutMs} ms`);
       });
     });
     this.#socket = dial(target, (address) =>
@@ -224,7 +225,7 @@ export class ClientSession {
       http2,
       times,
       runtime.timers,
-      (reason) => this.destroy(reason),
+      (reason) => this.#giveUp(reason),
       () => this.#mayPing(),
     );
   }
@@ -268,6 +269,11 @@ export class ClientSession {
     this.#listener.onDraining(debugText === MOVE_TEXT && (this.#http2?.streamCount ?? 0) > 0);
   }
 
+  #giveUp(reason: string): void {
+    if (this.#state === 'closed') return;
+    this.#closeWith(withFacts(this.#errorOf(reason), { wasUnanswered: !this.#socket.connecting }));
+  }
+
   #fail(thrown: unknown): void {
     if (this.#state === 'closed') return;
     const error = toError(thrown);
@@ -302,7 +308,8 @@ export class ClientSession {
 
   #errorOf(reason: string, cause?: Error): ConnectionError {
     const options = cause === undefined ? undefined : { cause };
-    return new ConnectionError(`${this.#options.name}: ${reason}`, options);
+    const error = new ConnectionError(`${this.#options.name}: ${reason}`, options);
+    return this.#wasReady ? error : withFacts(error, { wasNeverOpen: true });
   }
 }
 

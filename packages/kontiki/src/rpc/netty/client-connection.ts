@@ -3,6 +3,7 @@ import { equalBytes } from '../../common/bytes.js';
 import { messageOf, toError } from '../../common/errors.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
 import { MalformedMessageError } from '../../proto/wire/errors.js';
+import { withFacts } from '../connection-facts.js';
 import { dial } from '../dial.js';
 import { ConnectionError } from '../grpc/errors.js';
 import type { Target } from '../grpc/target.js';
@@ -203,7 +204,10 @@ export class ClientConnection {
   }
 
   #fail(reason: string, cause?: Error): void {
-    if (this.#failure === undefined) this.close(unavailable(this.#options.target, reason, cause));
+    if (this.#failure !== undefined) return;
+    const status = unavailable(this.#options.target, reason, cause);
+    if (!this.#isConnected) withFacts(status.cause as Error, { wasNeverOpen: true });
+    this.close(status);
   }
 
   #closeIfRetired(): void {

@@ -42,20 +42,19 @@ const sourceOf = (folder: string) => `
   const migrate = (state) => (block(5000), state);
   export default defineStateMachine({ ...spec, version: 2, previous: one, migrate });`;
 
-async function groupOf(t: TestContext) {
+async function groupOf(t: TestContext, settings = SETTINGS) {
   const folder = await temporaryFolder(t);
   const peers = (await freePorts(3)).map((port, i) => `n${i}:127.0.0.1:${port}`).join();
   const file = join(folder, 'machine.mjs');
   writeFileSync(file, sourceOf(folder));
   const servers = {};
   for (const id of IDS) {
-    const args = ['-i', id, '--peers', peers, '-s', join(folder, id), '-m', file, ...SETTINGS];
+    const args = ['-i', id, '--peers', peers, '-s', join(folder, id), '-m', file, ...settings];
     servers[id] = await startServer(t, ...args);
   }
   const { one, default: two } = await import(pathToFileURL(file).href);
-  const [old, current] = await Promise.all(
-    [one, two].map((machine) => connect(machine, peers, { connectTimeoutMs: 60_000, ...PATIENT })),
-  );
+  const open = (machine) => connect(machine, peers, { connectTimeoutMs: 60_000, ...PATIENT });
+  const [old, current] = await Promise.all([one, two].map(open));
   t.after(() => Promise.all([old.close(), current.close()]));
   await old.add();
   // A member with an empty log cannot elect another.
@@ -65,7 +64,7 @@ async function groupOf(t: TestContext) {
   const command = (...args: string[]) => kontiki(...args, '--peers', peers);
   const termOf = async (id: string) =>
     (await old.raft.groupManagement(id).info(old.raft.groupId)).diagnostics.values.term;
-  return { folder, servers, old, current, runs, command, termOf };
+  return { folder, servers, old, current, connectOld: () => open(one), runs, command, termOf };
 }
 
 test('a slow migration is tried once, causes no election, and fails no call', async (t) => {
@@ -95,6 +94,21 @@ test('a query that outlasts an attempt runs once, and its caller gets the result
   const { old, runs } = await groupOf(t);
   assert.equal(await old.slow(3500), 'done');
   assert.equal(runs().length, 1);
+});
+
+test('a query that also outlasts an attempt to reconnect gets its result', async (t) => {
+  // Such a pause must not close the server, so its threshold keeps the default.
+  const { old, runs } = await groupOf(t, SETTINGS.slice(0, -2));
+  assert.equal(await old.slow(8000), 'done');
+  assert.equal(runs().length, 1);
+});
+
+test('a query for a member that hangs before it is connected goes to the group', async (t) => {
+  const { connectOld, old, servers } = await groupOf(t);
+  const member = IDS.findLast((id) => id !== old.raft.leaderId);
+  servers[member].kill('SIGSTOP');
+  await using fresh = await connectOld();
+  assert.equal(await fresh.n(undefined, { member, timeoutMs: 20_000 }), 1);
 });
 
 test('a query that ends its member is not carried to another', async (t) => {

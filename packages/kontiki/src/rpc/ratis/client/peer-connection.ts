@@ -1,5 +1,10 @@
-import { AlreadyClosedException, type RaftException } from '../../../protocol/exceptions.js';
+import {
+  AlreadyClosedException,
+  type RaftException,
+  TimeoutIOException,
+} from '../../../protocol/exceptions.js';
 import { adminAddressOf, clientAddressOf, type RaftPeer } from '../../../protocol/peer.js';
+import { withFacts } from '../../connection-facts.js';
 import {
   type ChannelOptions,
   type PendingCall,
@@ -115,6 +120,12 @@ export class PeerConnection implements StreamOwner {
     });
     this.#calls.add(call);
     return call;
+  }
+
+  /** The failure of a request on one of the streams that has had no reply in time. */
+  timeoutError(): TimeoutIOException {
+    const error = new TimeoutIOException(`no reply from ${this.peer.id} in time`);
+    return this.#client?.connects === 0 ? withFacts(error, { wasNeverOpen: true }) : error;
   }
 
   onAlive(): void {

@@ -3,7 +3,6 @@ import {
   LeaderNotReadyException,
   NotLeaderException,
   type RaftException,
-  TimeoutIOException,
 } from '../../../protocol/exceptions.js';
 import type { CallId } from '../../../protocol/ids.js';
 import type { RaftClientReply } from '../../../protocol/requests.js';
@@ -156,8 +155,7 @@ export class UnorderedStream implements RequestStreamListener {
       for (const [callId, pending] of ofTimeout) {
         if (pending.deadlineMs > nowMs) break;
         ofTimeout.delete(callId);
-        const target = this.connection.peer.id;
-        pending.onResult(new TimeoutIOException(`no reply from ${target} in time`), undefined);
+        pending.onResult(this.connection.timeoutError(), undefined);
       }
     }
     this.#endIfMoved();
