@@ -25,7 +25,9 @@ async function primary(world: ReturnType<typeof sites>, options = {}) {
 
 test('a store made from a point answers as its source did, under another master key', async () => {
   await using world = sites();
-  const source = await world.start('source');
+  // The promoted store would move a point's inline bytes to a new block, and rightly send that.
+  const settings = { ...QUICK.om.settings, maxInlineBytes: 0 };
+  const source = await world.start('source', { om: { ...QUICK.om, settings } });
   await source.client.admin.site.set({ ...world.access, everyMs: 1000 });
   await source.client.admin.site.sync();
   await fill(source);
