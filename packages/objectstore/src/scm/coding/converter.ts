@@ -42,8 +42,8 @@ export class Converter {
 
   /**
    * Closes the open replicated containers, so that their data follows a new policy. A container
-   * that seems empty may have blocks that no heartbeat has reported yet. Only a store's first policy
-   * leaves such containers open, so that the first uploads need not wait for new ones.
+   * that seems empty may have blocks that no heartbeat has reported yet. Only a store's first
+   * policy leaves such containers open, so that the first uploads need not wait for new ones.
    */
   closeForPolicy(isFirst: boolean): void {
     const cluster = this.#cluster;

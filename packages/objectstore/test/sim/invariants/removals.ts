@@ -124,10 +124,7 @@ function replicaWatch() {
   const indexed = new Map<Machine, Set<string>>();
   /** Those of its former indexes, for each file that existed in their time. */
   const formerlyIndexed = new WeakMap<SimInode, ReadonlySet<string>[]>();
-  /**
-   * The containers whose copy to a machine has not finished, and so is no replica yet. Each has the
-   * keys that the copy has added to `indexed`.
-   */
+  /** The keys that each unfinished copy has added to `indexed`. Such a copy is no replica yet. */
   const unfinished = new Map<string, string[]>();
   /** The new rows of each machine's last batch, which its process may not have outlived. */
   const latest = new Map<Machine, { process: unknown; keys: string[] }>();
