@@ -91,8 +91,8 @@ class MeteredStream implements ServerStream {
     this.#stream.resume();
   }
 
-  lendMessages(): void {
-    this.#stream.lendMessages?.();
+  lendMessages(isLending: boolean): void {
+    this.#stream.lendMessages?.(isLending);
   }
 
   end(status: RpcStatus): void {

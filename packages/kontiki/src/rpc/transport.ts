@@ -135,12 +135,12 @@ export interface ServerStream extends RpcStream {
    */
   keep?(byteCount: number): void;
   /**
-   * From now on, large messages may arrive in reused buffers, each with a `Loan` that the listener
-   * releases.
+   * Sets whether large messages may arrive in reused buffers, each with a `Loan` that the listener
+   * releases. Messages that are already on their way to the listener stay as they are.
    *
    * @internal
    */
-  lendMessages?(): void;
+  lendMessages?(isLending: boolean): void;
   /** Ends the stream; queued messages go first. */
   end(status: RpcStatus): void;
   readonly peer: PeerIdentity;
@@ -372,6 +372,8 @@ export interface ServerOptions {
    * read may use twice as much. Default: 1 GiB.
    */
   readonly inboundMemoryBytes?: number;
+  /** The methods whose streams lend from their first message on: see `lendMessages`. @internal */
+  readonly lendingPaths?: readonly string[];
   readonly host: string | undefined;
   /** 0 picks a free port. */
   readonly port: number;

@@ -1,4 +1,5 @@
 import { ConfigurationError } from '../config/errors.js';
+import { LENDING_PATHS } from '../rpc/ratis/server/lent-messages.js';
 import { checkNettyTls } from '../rpc/rpc-type.js';
 import type { RpcServer, RpcTransport, ServiceDefinition, TlsOptions } from '../rpc/transport.js';
 import { memoryBytes, openFilesMax } from '../runtime/index.js';
@@ -111,6 +112,7 @@ export class Listeners {
         limits,
         connectionsMax,
         inboundMemoryBytes,
+        lendingPaths: LENDING_PATHS,
       });
     this.#main = create('server');
     this.#client = hasOwnPort(config, 'client') ? create('client') : this.#main;

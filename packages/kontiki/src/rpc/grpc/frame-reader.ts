@@ -79,8 +79,8 @@ export class FrameReader implements InboundStream {
     this.#count();
   }
 
-  /** Lends large messages from `pool` from now on. */
-  lendFrom(pool: MessagePool): void {
+  /** Lends large messages from `pool` from now on, or no longer if it is undefined. */
+  lendFrom(pool: MessagePool | undefined): void {
     this.#decoder.pool = pool;
   }
 

@@ -30,6 +30,8 @@ export interface ExchangeContext {
   readonly memory: ConnectionMemory;
   readonly output: ConnectionOutput;
   readonly pool: MessagePool;
+  /** Whether the stream begins by lending its large messages from the pool. */
+  readonly isLending: boolean;
   readonly bulk: BulkMeter;
   /** The caller's deadline, milliseconds from now. */
   readonly timeoutMs: number | undefined;
@@ -126,6 +128,7 @@ export class ServerExchange implements OutboundStream {
         onReadFailure: (status) => this.#failLocally(status),
       },
     );
+    this.lendMessages(this.context.isLending);
   }
 
   send(message: OutgoingMessage): boolean {
@@ -160,8 +163,8 @@ export class ServerExchange implements OutboundStream {
     this.#reader?.keep(byteCount);
   }
 
-  lendMessages(): void {
-    this.#reader?.lendFrom(this.context.pool);
+  lendMessages(isLending: boolean): void {
+    this.#reader?.lendFrom(isLending ? this.context.pool : undefined);
   }
 
   /** Ends the exchange: queued messages first, then the trailers. */

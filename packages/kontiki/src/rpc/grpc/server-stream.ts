@@ -56,8 +56,8 @@ export class GrpcServerStream implements ServerStream {
     this.#exchange.keep(byteCount);
   }
 
-  lendMessages(): void {
-    this.#exchange.lendMessages();
+  lendMessages(isLending: boolean): void {
+    this.#exchange.lendMessages(isLending);
   }
 
   end(status: RpcStatus): void {

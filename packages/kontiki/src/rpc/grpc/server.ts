@@ -202,6 +202,7 @@ export class GrpcServer implements RpcServer {
       output,
       bulk,
       pool: this.#pool,
+      isLending: this.#options.lendingPaths?.includes(path) === true,
       timeoutMs,
     });
     if (malformed !== undefined) exchange.end(localStatus(StatusCode.INTERNAL, malformed));

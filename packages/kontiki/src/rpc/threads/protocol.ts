@@ -161,7 +161,7 @@ export type ToThreadRecord =
   | readonly [op: To['STAND_IN'], stream: number, key: number, message: Uint8Array]
   | readonly [op: To['STAND_IN_OVER'], stream: number, key: number]
   | readonly [op: To['ABORT']]
-  | readonly [op: To['LEND_MESSAGES'], stream: number]
+  | readonly [op: To['LEND_MESSAGES'], stream: number, isLending: boolean]
   | readonly [op: To['GIVE_BACK'], memory: ArrayBufferLike]
   | readonly [op: To['WRITE_OFF'], capacity: number]
   | readonly [op: To['REPORT_LOAD']]

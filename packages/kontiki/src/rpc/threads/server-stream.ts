@@ -60,8 +60,8 @@ export class ThreadServerStream extends ThreadStream implements ServerStream {
     }
   }
 
-  lendMessages(): void {
-    this.post([ToThread.LEND_MESSAGES, this.id]);
+  lendMessages(isLending: boolean): void {
+    this.post([ToThread.LEND_MESSAGES, this.id, isLending]);
   }
 
   /** A server may end a stream right after its last message, and then hears no more of it. */

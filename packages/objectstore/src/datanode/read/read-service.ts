@@ -66,7 +66,7 @@ export class ReadStream implements StreamListener {
       if (request.nodeId !== '' && request.nodeId !== nodeId) {
         throw misroutedError(request.nodeId.slice(0, 64), nodeId);
       }
-      if (request.data !== undefined && !this.#hasPieces) this.#stream.lendMessages?.();
+      if (request.data !== undefined && !this.#hasPieces) this.#stream.lendMessages?.(true);
       this.#hasPieces ||= request.data !== undefined;
       this.#queue.push(request);
     } catch (error) {

@@ -105,8 +105,8 @@ export class SocketStream implements StreamListener, WriteListener {
     }
   }
 
-  lendMessages(): void {
-    this.#server?.lendMessages?.();
+  lendMessages(isLending: boolean): void {
+    this.#server?.lendMessages?.(isLending);
   }
 
   halfClose(): void {

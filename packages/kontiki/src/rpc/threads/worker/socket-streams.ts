@@ -57,7 +57,7 @@ export class SocketStreams {
         this.#streams.get(record[1])?.addCredit(record[2]);
         break;
       case ToThread.LEND_MESSAGES:
-        this.#streams.get(record[1])?.lendMessages();
+        this.#streams.get(record[1])?.lendMessages(record[2]);
         break;
       case ToThread.STAND_IN: {
         const stream = this.#streams.get(record[1]);
