@@ -41,7 +41,10 @@ export interface StreamClientOptions {
 /** A read that has not begun is repeated at most so often, as leaders change under it. */
 const READ_RETRIES_MAX = 5;
 
-/** The data stream connections of a client: one to each primary, and one for each read. */
+/** A server decrypts each connection on one thread. A light load keeps to one connection. */
+const SPREADING = { countMax: 4, afterBytes: 64 * 1_024 * 1_024 };
+
+/** The data stream connections of a client: a few to each primary, and one for each read. */
 export class StreamClient {
   readonly #options: StreamClientOptions;
   readonly #transport: OwnedStreamTransport;
@@ -59,7 +62,7 @@ export class StreamClient {
     const settings = senderSettingsOf(properties, runtime.random);
     this.#transport = openTransport({ ...options, runtime, logger, listens: false });
     this.#environment = { transport: this.#transport, settings, runtime };
-    this.#channels = new StreamChannels(this.#environment);
+    this.#channels = new StreamChannels(this.#environment, SPREADING);
     this.#windowPackets = properties.get('raft.client.data-stream.outstanding-requests.max');
   }
 

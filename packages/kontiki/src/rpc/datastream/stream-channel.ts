@@ -47,6 +47,7 @@ export class StreamChannel {
   #unwritten = 0;
   /** The number of unwritten packets that carry data. */
   #unwrittenData = 0;
+  #sentBytes = 0;
   #progressMs = 0;
   #failures = 0;
   #mustMove = false;
@@ -69,6 +70,10 @@ export class StreamChannel {
 
   get streamCount(): number {
     return this.#receivers.size;
+  }
+
+  get sentBytes(): number {
+    return this.#sentBytes;
   }
 
   /** True if new streams should use another channel, because this one's thread has changed. */
@@ -115,6 +120,7 @@ export class StreamChannel {
     const connection = this.#connection;
     const dataCount = Number(!head.isHeader && data.length > 0);
     this.#unwrittenData += dataCount;
+    this.#sentBytes += head.dataLength;
     connection.send(head, data, () => {
       if (!this.#left.has(connection)) {
         this.#unwritten--;

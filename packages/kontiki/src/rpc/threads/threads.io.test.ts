@@ -5,6 +5,7 @@ import { connect, constants } from 'node:http2';
 import { createServer } from 'node:net';
 import { after, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { loanOf } from '../../common/loans.js';
 import type { LogLevel } from '../../common/logger.js';
 import { createCertificateAuthority } from '../../runtime/certificates.js';
 import { findFreePorts } from '../../testing/process/free-ports.js';
@@ -18,7 +19,7 @@ import {
 } from '../conformance/harness.test-support.js';
 import { GrpcTransport } from '../grpc/transport.js';
 import { ListenError } from '../listen-error.js';
-import { StatusCode, type TlsOptions } from '../transport.js';
+import { type ServerStream, StatusCode, type TlsOptions } from '../transport.js';
 import { ThreadChannel } from './channel.js';
 import { ThreadServer } from './server.js';
 import { mortalTransport } from './threads.test-support.js';
@@ -203,4 +204,45 @@ describe('event-loop threads', () => {
     assert.ok(!(channel instanceof ThreadChannel));
     await inline.close();
   });
+});
+
+describe('a stream of a lending method', () => {
+  for (const serverThreads of [0, 1]) {
+    it(`lends from the start, until it is told not to: ${serverThreads} threads`, async () => {
+      const transport = new ThreadedTransport({ clientThreads: 0, serverThreads });
+      const options = { tls: undefined, limits };
+      const lendingPaths = ['/test.Loans/lending'];
+      const server = transport.createServer({ ...options, host: HOST, port: 0, lendingPaths });
+      const tellLoans = (stream: ServerStream) => ({
+        onMessage(message: Uint8Array) {
+          stream.lendMessages?.(false);
+          stream.send(Uint8Array.of(Number(loanOf(message) !== undefined)));
+        },
+        onHalfClose() {},
+        onEnd() {},
+      });
+      const streams = { '/test.Loans/lending': tellLoans, '/test.Loans/other': tellLoans };
+      server.addService({ streams });
+      await server.listen();
+      const channel = transport.createChannel(`${HOST}:${server.address.port}`, options);
+      const loansOf = (path: string) =>
+        new Promise((resolve, reject) => {
+          const loans: unknown[] = [];
+          const send = () => stream.send(new Uint8Array(200_000));
+          const stream = channel.openStream(path, {
+            onMessage: (reply) => (loans.push(reply[0]) < 2 ? void send() : resolve(loans)),
+            onEnd: reject,
+          });
+          send();
+        });
+      try {
+        assert.deepEqual(await loansOf('/test.Loans/lending'), [1, 0]);
+        assert.deepEqual(await loansOf('/test.Loans/other'), [0, 0]);
+      } finally {
+        await channel.close();
+        await server.close(0);
+        await transport.close();
+      }
+    });
+  }
 });

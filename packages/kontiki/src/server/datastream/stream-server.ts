@@ -6,6 +6,7 @@ import { DATA_STREAM_METRICS } from '../../metrics/sets/data-stream-metrics.js';
 import type { RaftPeerId } from '../../protocol/ids.js';
 import { openTransport } from '../../rpc/datastream/open-transport.js';
 import type { SenderSettings } from '../../rpc/datastream/settings.js';
+import { StreamChannels } from '../../rpc/datastream/stream-channels.js';
 import type {
   DataStreamTransport,
   OwnedStreamTransport,
@@ -16,7 +17,6 @@ import { openFilesMax } from '../../runtime/index.js';
 import { Semaphore } from '../../runtime/semaphore.js';
 import { StreamFetcher } from './stream-fetcher.js';
 import { StreamService, type StreamServiceDependencies } from './stream-service.js';
-import { SuccessorChannels } from './successor-channels.js';
 import type { Limiter, StreamEnvironment } from './types.js';
 
 /** Missed streams that a server copies at a time. */
@@ -47,7 +47,7 @@ export class StreamServer {
   readonly fetcher: StreamFetcher;
   readonly #options: StreamServerOptions;
   readonly #transport: OwnedStreamTransport;
-  readonly #channels: SuccessorChannels;
+  readonly #channels: StreamChannels;
   readonly #service: StreamService;
   #server: PacketServer | undefined;
 
@@ -68,8 +68,8 @@ export class StreamServer {
       ),
     };
     const channels = { transport: this.#transport, settings, runtime };
-    const poolSize = properties.get('raft.server.data-stream.client.pool.size');
-    this.#channels = new SuccessorChannels(channels, poolSize);
+    const countMax = properties.get('raft.server.data-stream.client.pool.size');
+    this.#channels = new StreamChannels(channels, { countMax, afterBytes: 0 });
     this.fetcher = new StreamFetcher(environment, channels, limiterOf(FETCHES_MAX));
     this.#service = new StreamService({
       ...options,

@@ -17,6 +17,7 @@ import type { RaftClientRequest } from '../../protocol/requests.js';
 import { isAbort, unwrapFetch } from '../../rpc/datastream/extensions.js';
 import { streamFailure } from '../../rpc/datastream/failures.js';
 import { streamKey } from '../../rpc/datastream/packet-codec.js';
+import type { StreamChannels } from '../../rpc/datastream/stream-channels.js';
 import type { Packet, PacketConnection, PacketListener } from '../../rpc/datastream/types.js';
 import type { PeerIdentity } from '../../rpc/transport.js';
 import { IncomingStream } from './incoming-stream.js';
@@ -24,7 +25,6 @@ import { ReadSender } from './read-sender.js';
 import { serveFetch, serveQuery, streamsOf } from './read-service.js';
 import { idsWithoutStream, refuse } from './replies.js';
 import { routeOf } from './routes.js';
-import type { SuccessorChannels } from './successor-channels.js';
 import type { DataStreamResolver, StreamEnvironment, StreamGroup } from './types.js';
 
 /** The request in a header packet, with the application's header and the routing table. */
@@ -34,7 +34,7 @@ export type StreamRole = 'client' | 'peer';
 
 export interface StreamServiceDependencies {
   readonly environment: StreamEnvironment;
-  readonly channels: Pick<SuccessorChannels, 'channelTo'>;
+  readonly channels: Pick<StreamChannels, 'channelTo'>;
   readonly streamsMax: number;
   readonly gracePeriodMs: number;
   readonly resolver: DataStreamResolver | undefined;
@@ -211,7 +211,10 @@ export class StreamService {
     this.#streams.set(key, registration);
     this.#open.add(registration);
     sender.open.add(registration);
-    const route = successors.map((peer) => channels.channelTo(peer, depth));
+    // Streams share a connection only with those at the same depth of their routes. A server stops
+    // reading a connection while its successors are slow, so the chains a→b→c, b→c→a and c→a→b
+    // would otherwise wait for each other in a circle.
+    const route = successors.map((one) => channels.channelTo(one.id, one.dataStreamAddress, depth));
     stream.start(request, packet, sender.connection, route);
   }
 

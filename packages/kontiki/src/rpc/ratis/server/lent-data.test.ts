@@ -65,3 +65,20 @@ for (const borrows of [true, false]) {
     assert.deepEqual(request, { ...HEADER, entries });
   });
 }
+
+test('only a first large message that is not borrowed ends the lending, until one is', () => {
+  const switchesFor = (...borrows: boolean[]) => {
+    const switches: boolean[] = [];
+    const stream = { lendMessages: (isLending: boolean) => void switches.push(isLending) };
+    const answers = [...borrows];
+    const handler = { borrowsData: () => answers.shift() } as unknown as RaftServerHandler;
+    const lent = new LentMessages(stream as ServerStream, handler);
+    const entries = [entryWith(1, new Uint8Array(100_000))];
+    const message = new Uint8Array(Buffer.concat(encodeAppendEntriesRequest(HEADER, entries)));
+    for (const _ of borrows) lent.ofLeader(message, decodeAppendEntriesRequest(message), GROUP);
+    return switches;
+  };
+  assert.deepEqual(switchesFor(false, false), [false]);
+  assert.deepEqual(switchesFor(true, false, true), [true]);
+  assert.deepEqual(switchesFor(false, true, false), [false, true]);
+});
