@@ -14,6 +14,7 @@ import { figure, printTable, quotient, step } from '../store/markdown.js';
 import type { RoleProcess } from '../store/meter.js';
 import { parseStoreOptions } from '../store/options.js';
 import { DATANODE_COMPOSE, withOzone } from '../store/ozone-cluster.js';
+import { installKerberos } from '../store/ozone-security.js';
 import { flushPageCache, inDirectory, requireFreeSpace } from '../store/workspace.js';
 import { BIG_MACHINE } from './library-model.js';
 import { busiestText, percent } from './report.js';
@@ -35,7 +36,6 @@ interface Load {
   readonly fileBytes: number;
   /** The whole load is repeated so often at full speed, for the compilers and the threads. */
   readonly warmRounds: number;
-  readonly hasTls: boolean;
   readonly env: Readonly<Record<string, string>>;
 }
 
@@ -74,12 +74,13 @@ async function measure(
 async function measureCluster(
   rows: readonly [Row, ...Row[]],
   load: Load,
+  hasTls: boolean,
   { disk }: SettingsOptions,
 ) {
   const [{ system, compose }] = rows;
   const options = parseStoreOptions([
     ...['--directory', disk, '--compose', compose ? 'on' : 'off'],
-    ...(load.hasTls ? ['--tls'] : []),
+    ...(hasTls ? ['--tls'] : []),
   ]);
   const results: Awaited<ReturnType<typeof measure>>[] = [];
   const measureAll = async (
@@ -111,6 +112,7 @@ async function measureCluster(
 
 function partOf(
   help: string,
+  hasTls: boolean,
   clustersOf: (system: Row['system']) => (readonly [Row, ...Row[]])[],
   withLoad: (options: SettingsOptions, use: (load: Load) => Promise<void>) => Promise<void>,
 ): SettingsPart {
@@ -120,7 +122,9 @@ function partOf(
     async prepare({ disk, hasOthers, scale }) {
       requireDisk(disk, '--disk');
       requireFreeSpace(disk, SPACE_BYTES * scale);
-      if (hasOthers) await prepare(OZONE_PROGRAMS);
+      if (!hasOthers) return;
+      await prepare(OZONE_PROGRAMS);
+      if (hasTls) installKerberos();
     },
     run: (options, failures) =>
       withLoad(options, async (load) => {
@@ -130,7 +134,7 @@ function partOf(
           : (['Kontiki'] as const)) {
           for (const rows of clustersOf(system)) {
             await failures.attempt(system, async () => {
-              results.push(...(await measureCluster(rows, load, options)));
+              results.push(...(await measureCluster(rows, load, hasTls, options)));
             });
           }
         }
@@ -157,7 +161,8 @@ function partOf(
 }
 
 export const dfsio = partOf(
-  'eight files of 64 MiB at once; Kontiki has mutual TLS, and Ozone has none',
+  'eight files of 64 MiB at once, with mutual TLS between the datanodes',
+  true,
   (system) => [
     [
       { system, path: 'stream', compose: false },
@@ -165,11 +170,12 @@ export const dfsio = partOf(
     ],
   ],
   ({ scale }, use) =>
-    use({ files: 8, fileBytes: Math.ceil(scale * 2 ** 26), warmRounds: 4, hasTls: true, env: {} }),
+    use({ files: 8, fileBytes: Math.ceil(scale * 2 ** 26), warmRounds: 4, env: {} }),
 );
 
 export const compose = partOf(
   `one upload of 256 MiB with compose off and on, where each fsync takes ${FSYNC_MS} ms more`,
+  false,
   (system) => [false, true].map((isOn) => [{ system, path: 'raft', compose: isOn }]),
   ({ scale, disk }, use) =>
     inDirectory(disk, async (directory) => {
@@ -191,7 +197,6 @@ export const compose = partOf(
         files: 1,
         fileBytes,
         warmRounds: 2,
-        hasTls: false,
         env: { LD_PRELOAD: library },
       });
     }),

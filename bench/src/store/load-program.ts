@@ -7,6 +7,7 @@ import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { clientProperties, javaArguments, writeConfiguration } from 'kontiki-interop/ozone';
+import type { OzoneSetup } from 'kontiki-interop/ozone-servers';
 import { Program } from '../compare/program.js';
 import { REPOSITORY } from '../machine.js';
 import type { KontikiCluster } from './kontiki-cluster.js';
@@ -37,18 +38,21 @@ export class LoadProgram implements AsyncDisposable {
   }
 
   static ozone(cluster: OzoneService, replicas: number): Promise<LoadProgram> {
+    const { security } = cluster;
+    const oms = cluster.ozonePorts.map((rpcPort) => ({ rpcPort, host: security?.host }));
     const configuration = writeConfiguration(
       join(cluster.directory, 'client'),
-      clientProperties(cluster.ozonePorts.map((rpcPort) => ({ rpcPort }))),
+      { ...clientProperties(oms), ...security?.properties },
       'ERROR',
     );
     const args = javaArguments('sh', {
       configuration,
-      jvmOptions: ['-Xmx2g'],
+      jvmOptions: ['-Xmx2g', ...(security?.jvmOptions ?? [])],
       main: { jar: configuration, name: join(REPOSITORY, 'bench/java/OzoneLoad.java') },
       args: [randomUUID(), String(replicas)],
     });
-    return LoadProgram.#start(cluster, 'java', args);
+    const variables = Object.entries(security?.env ?? {}).map((pair) => pair.join('='));
+    return LoadProgram.#start(cluster, 'env', [...variables, 'java', ...args]);
   }
 
   static async #start(cluster: Servers, command: string, args: string[]): Promise<LoadProgram> {
@@ -80,4 +84,6 @@ export class LoadProgram implements AsyncDisposable {
 
 type Servers = Pick<KontikiCluster, 'directory' | 'processes'>;
 /** A cluster of either kind that Ozone's client can use. */
-export type OzoneService = Servers & Pick<KontikiCluster, 'ozonePorts'>;
+export type OzoneService = Servers &
+  Pick<KontikiCluster, 'ozonePorts'> &
+  Pick<OzoneSetup, 'security'>;

@@ -40,7 +40,7 @@ Options of upload, dfsio, keys, s3, coding, ports, node and slow (several may be
   --keys N            s3: keys to list (3000)
   --replicas N        1 to 3; Ozone has 1 or 3 (3)
   --datanodes N       up to 12 (the number of replicas)
-  --tls               mutual TLS in Kontiki's cluster; Ozone's clients then get no rows against it
+  --tls               TLS in both clusters; Ozone's clients then get no rows against Kontiki
   --separate-roles    a process for each of Kontiki's roles, to see what each uses
   --set NAME=VALUE    passed to kontiki-objectstore start; repeatable
   --programs DIR      has minio, weed and garage (default: install them with micromamba)

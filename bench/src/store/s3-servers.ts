@@ -1,16 +1,15 @@
 /** MinIO and the floor on one node; SeaweedFS and Garage on three nodes with three copies. */
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { writeCertificates } from './certificates.js';
+import { condaPrefix, installPackages } from './conda.js';
 import type { KontikiCluster } from './kontiki-cluster.js';
-import { step } from './markdown.js';
 import type { StoreOptions } from './options.js';
 import { REGION } from './s3-connection.js';
 import { Servers } from './servers.js';
@@ -24,8 +23,7 @@ const PACKAGES = ['minio-server=2025.01.20.14.49.07', 'seaweedfs=4.18', 'garage=
 const SEAWEEDFS_STARTS = 3;
 const HOST = '127.0.0.1';
 const NODES = [0, 1, 2];
-const CACHE = process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache');
-const PREFIX = join(CACHE, 'kontiki', 's3-servers');
+const PREFIX = condaPrefix('s3-servers');
 
 const programOf = ({ programs }: StoreOptions, name: string): string =>
   join(programs ?? join(PREFIX, 'bin'), name);
@@ -40,19 +38,7 @@ export function installedMinio(): string | undefined {
 /** Installs the three from conda-forge, unless they are there. */
 export function installS3Servers(options: StoreOptions): void {
   const isThere = ['minio', 'weed', 'garage'].every((name) => existsSync(programOf(options, name)));
-  if (isThere || options.programs !== undefined) return;
-  step(`installing ${PACKAGES.join(', ')} in ${PREFIX}`);
-  const args = [
-    existsSync(PREFIX) ? 'install' : 'create',
-    '--yes',
-    '--quiet',
-    '--prefix',
-    PREFIX,
-    '--channel',
-    'conda-forge',
-  ];
-  const { status } = spawnSync('micromamba', [...args, ...PACKAGES], { stdio: ['ignore', 2, 2] });
-  if (status === 0) return;
+  if (isThere || options.programs !== undefined || installPackages(PREFIX, PACKAGES)) return;
   throw new Error('cannot install the other S3 servers: install micromamba, or use --programs');
 }
 

@@ -6,6 +6,7 @@ import { describeMachine } from '../machine.js';
 import { runCoding } from './coding.js';
 import { Failures, step } from './markdown.js';
 import { type BenchmarkName, parseStoreOptions, type SystemName } from './options.js';
+import { installKerberos } from './ozone-security.js';
 import { needsOzoneClient, runPorts } from './ports.js';
 import { runS3 } from './s3.js';
 import { installS3Servers } from './s3-servers.js';
@@ -32,6 +33,7 @@ export async function runStoreBenchmarks(args: readonly string[]): Promise<boole
   if ((needsOzone || needsS3Servers || runs('slow')) && !isInNamespace()) {
     if (needsOzone) step(`getting Ozone ${OZONE_VERSION}, unless it is cached`);
     if (needsOzone) await prepare(OZONE_PROGRAMS);
+    if (needsOzone && options.tls) installKerberos();
     if (needsS3Servers) installS3Servers(options);
     return await runInNamespace();
   }

@@ -57,6 +57,8 @@ export function prepare(programs: readonly Program[]): Promise<void> {
 export interface OmPorts {
   readonly rpcPort: number;
   readonly grpcPort?: number | undefined;
+  /** Default: 127.0.0.1. */
+  readonly host?: string | undefined;
 }
 
 /** The host of `ofs://` addresses, with `clientProperties`. */
@@ -74,8 +76,8 @@ export function clientProperties(
     'ozone.freon.http.enabled': false,
     'ozone.tracing.enabled': false,
   };
-  for (const [index, { rpcPort, grpcPort }] of oms.entries()) {
-    properties[`ozone.om.address.${SERVICE_ID}.om${index}`] = `127.0.0.1:${rpcPort}`;
+  for (const [index, { rpcPort, grpcPort, host = '127.0.0.1' }] of oms.entries()) {
+    properties[`ozone.om.address.${SERVICE_ID}.om${index}`] = `${host}:${rpcPort}`;
     if (grpcPort) properties[`ozone.om.grpc.port.${SERVICE_ID}.om${index}`] = grpcPort;
   }
   if (transport === 'grpc') properties['ozone.om.transport.class'] = GRPC_TRANSPORT;

@@ -42,22 +42,31 @@ export function requireLoopbackOnly(): void {
   if (names.length > 0) throw new Error(`other systems must not listen on ${names.join(', ')}`);
 }
 
+/** What Ozone's servers and clients need in secure mode. */
+export interface OzoneSecurity {
+  readonly host: string;
+  readonly properties: Properties;
+  readonly jvmOptions: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+}
+
 export interface OzoneSetup {
   readonly directory: string;
   readonly datanodes: number;
   readonly properties: Properties;
+  readonly security?: OzoneSecurity | undefined;
   /** Runs `java` with these arguments. The caller ends the process. */
   start(program: Program, args: readonly string[]): void;
 }
 
-function commonProperties(datanodes: number): Properties {
+function commonProperties(datanodes: number, host = HOST): Properties {
   const scm = ['client', 'block.client', 'datanode'].map((name) => `ozone.scm.${name}.address`);
   const unused = ['ozone.scm.http', 'ozone.om.http', 'hdds.datanode.http', 'ozone.tracing'];
   return {
-    ...Object.fromEntries([...scm, 'ozone.scm.names'].map((name) => [name, HOST])),
+    ...Object.fromEntries([...scm, 'ozone.scm.names'].map((name) => [name, host])),
     ...Object.fromEntries(unused.map((name) => [`${name}.enabled`, false])),
-    'ozone.om.address': `${HOST}:${OM_PORT}`,
-    'hdds.datanode.hostname': HOST,
+    'ozone.om.address': `${host}:${OM_PORT}`,
+    'hdds.datanode.hostname': host,
     'hdds.container.ratis.datastream.enabled': true,
     // For a quick start, and a small disk.
     'hdds.scm.safemode.min.datanode': datanodes,
@@ -75,20 +84,22 @@ function commonProperties(datanodes: number): Properties {
 /** Starts one SCM, one OM and the datanodes, and resolves when the SCM has left its safe mode. */
 export async function startOzone(setup: OzoneSetup): Promise<void> {
   requireLoopbackOnly();
-  const { directory, datanodes, properties } = setup;
+  const { directory, datanodes, properties, security } = setup;
+  const { jvmOptions: secure = [], env = {} } = security ?? {};
   const configure = (name: string, own: Properties = {}): string => {
     const home = join(directory, name);
     const paths = Object.fromEntries(DIRECTORIES.map((key) => [key, join(home, key)]));
-    const common = commonProperties(datanodes);
+    const common = { ...commonProperties(datanodes, security?.host), ...security?.properties };
     return writeConfiguration(home, { ...common, ...properties, ...paths, ...own });
   };
   const start = (program: Program, configuration: string, heap: string): void => {
-    const jvmOptions = [`-Xmx${heap}`, `-Djava.io.tmpdir=${configuration}`];
+    const jvmOptions = [`-Xmx${heap}`, `-Djava.io.tmpdir=${configuration}`, ...secure];
     setup.start(program, javaArguments(program, { configuration, jvmOptions }));
   };
   const command = async (program: Program, configuration: string, ...args: string[]) => {
     const timeoutMs = START_SECONDS * 1000;
-    const done = await run(program, { configuration, args, timeoutMs, isQuickStart: true });
+    const options = { configuration, args, timeoutMs, jvmOptions: secure, env };
+    const done = await run(program, { ...options, isQuickStart: true });
     if (done.status === 0) return;
     throw new Error(`Ozone's ${program} ${args.join(' ')} failed:\n${done.stderr.slice(-1500)}`);
   };
