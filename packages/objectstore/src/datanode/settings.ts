@@ -102,7 +102,7 @@ export const RAFT_DEFAULTS: Readonly<Record<string, string>> = {
   'raft.server.log.statemachine.data.sync.timeout.retry': '5',
   'raft.server.snapshot.auto.trigger.threshold': '4096',
   'raft.server.snapshot.trigger-when-remove.enabled': 'false',
-  'raft.server.data-stream.client.pool.size': '2',
+  'raft.server.data-stream.client.pool.size': '4',
   'raft.netty.dataStream.server.channel.inactive.grace-period': '30s',
   'kontiki.server.snapshot.auto.trigger.byte-threshold': '2MB',
   'kontiki.grpc.server.inbound.byte-limit': '256MB',
