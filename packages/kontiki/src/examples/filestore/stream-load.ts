@@ -40,8 +40,11 @@ export async function streamFile(
 ): Promise<WrittenFile> {
   checkOptions(options);
   const { path, sizeBytes } = source;
-  const { bufferBytes, syncBytes = Number.POSITIVE_INFINITY } = options;
-  const output = client.createWriteStream(path, sizeBytes, options);
+  const { bufferBytes, syncBytes = Number.POSITIVE_INFINITY, routingTable, signal } = options;
+  const output = client.createWriteStream(path, sizeBytes, {
+    ...(routingTable && { routingTable }),
+    ...(signal && { signal }),
+  });
   // The next packet, or the close, reports a failure.
   output.on('error', () => undefined);
   const window = new Window(options.inFlight);
