@@ -143,6 +143,13 @@ test('rejects a module whose default export is not a state machine', async (t) =
   );
 });
 
+test('names the methods that a state machine lacks', async (t) => {
+  const path = join(await temporaryFolder(t), 'machine.mjs');
+  await writeFile(path, 'export default { initialize() {}, applyTransaction() {} };');
+  const { err } = await kontiki(...SERVER, '-m', path, '--log-level', 'error');
+  assert.match(err, /: implement query and takeSnapshot\n$/);
+});
+
 test('reports where a user module fails', async (t) => {
   const path = join(await temporaryFolder(t), 'machine.mjs');
   for (const [code, place] of [

@@ -85,9 +85,11 @@ async function ofModule(
   // Create the first instance now, so that a bad export fails before anything starts.
   const first = await fromExport(exported, groupId, logger);
   if (!isStateMachine(first)) {
+    const missing = METHODS.filter((name) => typeof Object(first)[name] !== 'function');
     throw badArgument(
       `the default export of --stateMachine ${path} is not a state machine, ` +
-        'nor a class or function that creates one',
+        'nor a class or function that creates one' +
+        (missing.length < METHODS.length ? `: implement ${missing.join(' and ')}` : ''),
     );
   }
   let isTaken = false;
