@@ -5,6 +5,7 @@ import type { RaftProperties } from '../config/raft-properties.js';
 import { LazyNettyTransport } from './netty/lazy-transport.js';
 import { RenewableTls } from './renewable-tls.js';
 import { checkDefaultTransport, usesNetty } from './rpc-type.js';
+import { NO_THREADS, type ThreadCount } from './thread-count.js';
 import { sharedPool } from './threads/elastic/elastic-pool.js';
 import { ThreadedTransport } from './threads/index.js';
 import { checkThreadFiles } from './threads/thread-files.js';
@@ -22,8 +23,8 @@ export interface TransportInUse {
    * (`ClientStream.standIn`).
    */
   backAt(atMs: number): void;
-  /** The I/O threads that run now; 0 for a transport that a program supplied. */
-  threadCount(): number;
+  /** The I/O threads that run now; none for a transport that a program supplied. */
+  threadCount(): ThreadCount;
   /** See `RenewableTls.update`. */
   updateTls(initial: NamedSlots, next: NamedSlots): void;
   /** Ends the event-loop threads, after all channels and servers were closed. */
@@ -54,7 +55,7 @@ export function transportInUse(
           : threadless.afterInput(callback),
       // The transport may be shared with other users, which have their own schedules.
       backAt: () => undefined,
-      threadCount: () => 0,
+      threadCount: () => NO_THREADS,
       close: () => Promise.resolve(),
     };
   }
@@ -78,7 +79,7 @@ export function transportInUse(
     updateTls: (initial, next) => renewable.update(initial, next),
     afterInput: (callback) => transport.afterInput(callback),
     backAt: (atMs) => transport.backAt(atMs),
-    threadCount: () => transport.threadCount,
+    threadCount: () => ({ fixed: transport.fixedThreadCount, pooled: pool?.threadCount ?? 0 }),
     close: () => transport.close(),
   };
 }

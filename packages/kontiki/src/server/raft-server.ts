@@ -18,6 +18,7 @@ import { AdminProtocolService } from '../rpc/ratis/server/admin-protocol-service
 import { ClientProtocolService } from '../rpc/ratis/server/client-protocol-service.js';
 import { RaftServerProtocolService } from '../rpc/ratis/server/raft-server-protocol-service.js';
 import { usesNetty } from '../rpc/rpc-type.js';
+import { NO_THREADS, threadsOfBoth } from '../rpc/thread-count.js';
 import { CheckedSlots } from '../rpc/tls/slots.js';
 import type { ServiceDefinition } from '../rpc/transport.js';
 import { type TransportInUse, transportInUse } from '../rpc/transport-in-use.js';
@@ -451,7 +452,8 @@ export class RaftServer {
 
   /** Registers the gauges of threads and connections, and returns a reader of their values. */
   #observeTransport(): () => Record<string, number> {
-    const ioThreads = () => this.#transport.threadCount();
+    const ioThreads = () =>
+      threadsOfBoth(this.#transport.threadCount(), this.#dataStreams?.threadCount ?? NO_THREADS);
     const appendConnections = () => this.#peers.appendConnectionCount;
     this.processMetrics.observe({ ioThreads, appendConnections }, undefined);
     return () => ({ ioThreads: ioThreads(), appendConnections: appendConnections() });

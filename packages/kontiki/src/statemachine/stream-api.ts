@@ -9,7 +9,8 @@ import type { RaftClientRequest } from '../protocol/requests.js';
 export interface DataStreamSink {
   /**
    * Stores the next bytes; `offset` is the count of all earlier ones. `data` lies in a network
-   * buffer that is reused once the result has settled: copy what you keep.
+   * buffer that is reused once the result has settled: copy what you keep. The buffer may be
+   * shared or resizable, which some web APIs refuse.
    */
   write(data: Uint8Array, offset: number): Promise<void> | void;
   /** If present, gets all packets that have queued up in one call. */

@@ -55,8 +55,9 @@ export const KONTIKI_KEYS = defineKeys('kontiki', {
   ),
   'kontiki.grpc.server.connections.max': int(
     '10000',
-    'Maximum open connections per listener and I/O thread; further ones are closed. On ' +
-      'Linux, all connections together use at most half of the open-file limit of the process.',
+    'Maximum open connections per listener, or per thread of a fixed worker group; further ones ' +
+      'are closed. On Linux, all connections together use at most half of the open-file ' +
+      'limit of the process.',
     { min: 16, note: 'each peer opens several' },
   ),
   'kontiki.grpc.server.inbound.byte-limit': size(

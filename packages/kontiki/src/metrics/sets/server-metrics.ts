@@ -89,7 +89,7 @@ export const PROCESS_METRICS = defineMetrics({
     heapUsed: gauge('Heap in use', { unit: 'bytes' }),
     heapLimit: gauge('Heap size limit', { unit: 'bytes' }),
     activeHandles: gauge('Sockets, timers and other handles that keep the process alive'),
-    ioThreads: gauge('Threads that serve the gRPC connections of the server'),
+    ioThreads: gauge('Threads that serve the connections for gRPC and for data streams'),
     appendConnections: gauge('Connections on which the server sends entries, to all followers'),
     uptime: gauge('Time since the process started', { unit: 'milliseconds' }),
   },

@@ -52,6 +52,7 @@ export function openTransport(options: OpenTransportOptions): OwnedStreamTranspo
     updateTls: (renewed) => {
       for (const transport of [fixed, elastic]) transport.updateTls(renewed);
     },
+    threadCount: () => ({ fixed: fixed.threadCount?.().fixed ?? 0, pooled: threads.threadCount }),
     close: async () => void (await Promise.all([fixed.close(), elastic.close()])),
   };
 }

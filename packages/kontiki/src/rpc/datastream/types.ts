@@ -5,7 +5,9 @@
  *
  * Callbacks are never called from inside a call that the user makes on the same object.
  */
+
 import type { CallId } from '../../protocol/ids.js';
+import type { ThreadCount } from '../thread-count.js';
 import type { PeerIdentity, TlsOptions } from '../transport.js';
 
 /** The header of a request or reply packet. @internal */
@@ -107,6 +109,8 @@ export interface DataStreamTransport {
 export interface OwnedStreamTransport extends DataStreamTransport {
   /** For new handshakes; connections whose certificates are revoked now are closed. */
   updateTls(tls: TlsOptions): void;
+  /** Missing for a transport that has no threads. */
+  threadCount?(): ThreadCount;
   /** After its connections and servers are closed: releases its threads. */
   close(): Promise<void>;
 }

@@ -148,10 +148,9 @@ export class ThreadedTransport implements RpcTransport {
     return new Set(links.filter(({ isGone }) => !isGone));
   }
 
-  /** The I/O threads that run now, including all of a shared pool. @internal */
-  get threadCount(): number {
-    const own = this.#clients.running.length + this.#servers.running.length;
-    return own + (this.#elastic?.pool.threadCount ?? 0);
+  /** The threads of the fixed worker groups that run now. @internal */
+  get fixedThreadCount(): number {
+    return this.#clients.running.length + this.#servers.running.length;
   }
 
   /** Waits at most 100 ms for a thread that is too busy to reply. */

@@ -1,6 +1,7 @@
 import type { LogEntry } from '../../proto/wire/types.js';
 import { ServerNotReadyException } from '../../protocol/exceptions.js';
 import { type SenderSettings, senderSettingsOf } from '../../rpc/datastream/settings.js';
+import type { ThreadCount } from '../../rpc/thread-count.js';
 import type { TlsOptions } from '../../rpc/transport.js';
 import type { LocalStream } from './local-stream.js';
 import type { StreamServer, StreamServerOptions } from './stream-server.js';
@@ -44,6 +45,10 @@ export class DataStreams {
   async fetch(group: StreamGroup, entry: LogEntry, signal: AbortSignal): Promise<LocalStream> {
     if (this.#server === undefined) throw new ServerNotReadyException('the server is starting');
     return this.#server.fetcher.fetch(group, entry, signal);
+  }
+
+  get threadCount(): ThreadCount | undefined {
+    return this.#server?.threadCount;
   }
 
   updateTls(tls: TlsOptions): void {

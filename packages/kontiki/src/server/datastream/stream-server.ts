@@ -12,6 +12,7 @@ import type {
   OwnedStreamTransport,
   PacketServer,
 } from '../../rpc/datastream/types.js';
+import type { ThreadCount } from '../../rpc/thread-count.js';
 import type { TlsOptions } from '../../rpc/transport.js';
 import { openFilesMax } from '../../runtime/index.js';
 import { Semaphore } from '../../runtime/semaphore.js';
@@ -83,6 +84,10 @@ export class StreamServer {
 
   get address(): PacketServer['address'] | undefined {
     return this.#server?.address;
+  }
+
+  get threadCount(): ThreadCount | undefined {
+    return this.#transport.threadCount?.();
   }
 
   /** Rejects with ListenError. */

@@ -225,3 +225,13 @@ test('a resolver may serve a read-only stream, decline it, or refuse it', async 
   assert.deepEqual([await read('ab'), await read('a')], ['abab', '?']);
   await assert.rejects(read(''), /from Server n0: no name/);
 });
+
+test('the gauge of I/O threads counts those of gRPC and those of data streams', async (t) => {
+  const options = {
+    'raft.grpc.server.worker-group.size': 1,
+    'raft.netty.dataStream.server.worker-group.size': 1,
+  };
+  const { server } = await start(t, { options });
+  const gauge = server.processMetrics.snapshot().find(({ name }) => name === 'ioThreads');
+  assert.equal(Object(gauge).value, 2);
+});

@@ -1,4 +1,5 @@
 import { messageOf } from '../../../common/errors.js';
+import type { ThreadCount } from '../../thread-count.js';
 import { canShareSockets } from '../../threads/accepting.js';
 import type { TlsOptions } from '../../transport.js';
 import { SocketTransport, type SocketTransportOptions } from '../socket-transport.js';
@@ -32,6 +33,10 @@ class ClientThreads {
 
   constructor(size: number) {
     this.size = size;
+  }
+
+  get runningCount(): number {
+    return this.#threads.filter(({ ends }) => ends.isAlive).length;
   }
 
   leastBusy({ logger, runtime }: SocketTransportOptions): StreamThread {
@@ -109,6 +114,10 @@ export class ThreadTransport implements OwnedStreamTransport {
       logger,
       listen: (port, copyOf) => this.#listenInThread({ ...share, port }, accept, copyOf),
     });
+  }
+
+  threadCount(): ThreadCount {
+    return { fixed: this.#serverThreads.size + this.#clients.runningCount, pooled: 0 };
   }
 
   updateTls(tls: TlsOptions): void {
