@@ -152,5 +152,8 @@ for (const [how, options] of [
 }
 
 test('a state machine that does not borrow its data may keep it', async (t) => {
-  assert.deepEqual(await run(t, false), { lent: 0, returned: 0 });
+  const { lent, returned } = await run(t, false);
+  // Only the first large messages of each of the three streams are lent, and they are copied.
+  assert.ok(lent >= 3 && lent <= 3 * IN_FLIGHT, `${lent} buffers were lent`);
+  assert.equal(returned, lent);
 });
