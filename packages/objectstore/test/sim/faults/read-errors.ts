@@ -9,6 +9,7 @@ import type { Fault, FaultContext } from './fault.js';
 function forbidReads(volume: Volume, code: string, fails: () => boolean): () => void {
   const { unreadable } = volume;
   for (const [, file] of volume.blockFiles) unreadable.add(file);
+  for (const name of volume.containerNames) volume.namesWithReadErrors.add(name);
   const fault: DiskFaults = ({ operation, path }) => {
     const file = operation === 'read' && volume.tree.find(path);
     return file instanceof SimInode && unreadable.has(file) && fails() ? code : undefined;

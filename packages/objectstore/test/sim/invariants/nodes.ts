@@ -25,9 +25,12 @@ export function listeners(run: Run): Observer {
   };
 }
 
-function hasDeadSource({ ledger, volumes }: Run, id: number): boolean {
+function hasUnreadableSource({ ledger, volumes }: Run, id: number): boolean {
   const ownerOf = (one: number): number => ledger.shards.get(one)?.ownerId ?? one;
-  const names = volumes.flatMap((volume) => (volume.hasDied ? volume.containerNames : []));
+  const names = volumes.flatMap((volume) => [
+    ...(volume.hasDied ? volume.containerNames : []),
+    ...volume.namesWithReadErrors,
+  ]);
   return names.some((name) => ownerOf(Number(name)) === ownerOf(id));
 }
 
@@ -60,7 +63,7 @@ export function nodes(run: Run): Observer {
         const id = numberOfKey(key);
         // A copy is as corrupt as its sources.
         if (!row?.isCorrupt || run.tolerance.isInDoubt(id) || run.tolerance.wasHarmed(id)) continue;
-        if (wasPulled(id) || hasDeadSource(run, id)) continue;
+        if (wasPulled(id) || hasUnreadableSource(run, id)) continue;
         run.fail(
           'safe removals',
           `no fault has touched ${machine.host}, and it calls container ${id} corrupt`,
