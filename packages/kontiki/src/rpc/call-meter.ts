@@ -91,7 +91,7 @@ class MeteredStream implements ServerStream {
     this.#stream.resume();
   }
 
-  lendMessages(isLending: boolean): void {
+  lendMessages(isLending = true): void {
     this.#stream.lendMessages?.(isLending);
   }
 

@@ -1,8 +1,8 @@
 /** The I/O threads that a transport has now. */
 export interface ThreadCount {
-  /** Those of its fixed worker groups. */
+  /** The threads of the transport's fixed worker groups. */
   readonly fixed: number;
-  /** Those of the pool that follows the load, or 0 if the transport does not use that pool. */
+  /** The threads of the pool that follows the load, or 0 if the transport does not use it. */
   readonly pooled: number;
 }
 

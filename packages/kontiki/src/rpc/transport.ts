@@ -137,10 +137,11 @@ export interface ServerStream extends RpcStream {
   /**
    * Sets whether large messages may arrive in reused buffers, each with a `Loan` that the listener
    * releases. Messages that are already on their way to the listener stay as they are.
+   * `isLending` defaults to true.
    *
    * @internal
    */
-  lendMessages?(isLending: boolean): void;
+  lendMessages?(isLending?: boolean): void;
   /** Ends the stream; queued messages go first. */
   end(status: RpcStatus): void;
   readonly peer: PeerIdentity;

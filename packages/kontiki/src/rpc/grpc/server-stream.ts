@@ -56,7 +56,7 @@ export class GrpcServerStream implements ServerStream {
     this.#exchange.keep(byteCount);
   }
 
-  lendMessages(isLending: boolean): void {
+  lendMessages(isLending = true): void {
     this.#exchange.lendMessages(isLending);
   }
 

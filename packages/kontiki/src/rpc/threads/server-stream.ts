@@ -60,7 +60,7 @@ export class ThreadServerStream extends ThreadStream implements ServerStream {
     }
   }
 
-  lendMessages(isLending: boolean): void {
+  lendMessages(isLending = true): void {
     this.post([ToThread.LEND_MESSAGES, this.id, isLending]);
   }
 

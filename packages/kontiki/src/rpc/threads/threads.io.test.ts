@@ -213,15 +213,17 @@ describe('a stream of a lending method', () => {
       const options = { tls: undefined, limits };
       const lendingPaths = ['/test.Loans/lending'];
       const server = transport.createServer({ ...options, host: HOST, port: 0, lendingPaths });
-      const tellLoans = (stream: ServerStream) => ({
-        onMessage(message: Uint8Array) {
-          stream.lendMessages?.(false);
-          stream.send(Uint8Array.of(Number(loanOf(message) !== undefined)));
-        },
-        onHalfClose() {},
-        onEnd() {},
-      });
-      const streams = { '/test.Loans/lending': tellLoans, '/test.Loans/other': tellLoans };
+      const tellLoans =
+        (...change: [isLending?: boolean]) =>
+        (stream: ServerStream) => ({
+          onMessage(message: Uint8Array) {
+            stream.lendMessages?.(...change);
+            stream.send(Uint8Array.of(Number(loanOf(message) !== undefined)));
+          },
+          onHalfClose() {},
+          onEnd() {},
+        });
+      const streams = { '/test.Loans/lending': tellLoans(false), '/test.Loans/other': tellLoans() };
       server.addService({ streams });
       await server.listen();
       const channel = transport.createChannel(`${HOST}:${server.address.port}`, options);
@@ -237,7 +239,7 @@ describe('a stream of a lending method', () => {
         });
       try {
         assert.deepEqual(await loansOf('/test.Loans/lending'), [1, 0]);
-        assert.deepEqual(await loansOf('/test.Loans/other'), [0, 0]);
+        assert.deepEqual(await loansOf('/test.Loans/other'), [0, 1]);
       } finally {
         await channel.close();
         await server.close(0);
