@@ -6,16 +6,17 @@ import type { Volume } from '../world/volume.js';
 import type { Fault, FaultContext } from './fault.js';
 
 /** Makes the present block files of a volume unreadable, and returns the end of that. */
-function forbidReads(volume: Volume, code: string, fails: () => boolean): () => void {
-  const { unreadable } = volume;
+function forbidReads(volume: Volume, code: string, fails: () => boolean) {
+  const { unreadable, readErrorsUntilMs, containerNames } = volume;
   for (const [, file] of volume.blockFiles) unreadable.add(file);
-  for (const name of volume.containerNames) volume.namesWithReadErrors.add(name);
+  for (const name of containerNames) readErrorsUntilMs.set(name, Infinity);
   const fault: DiskFaults = ({ operation, path }) => {
     const file = operation === 'read' && volume.tree.find(path);
     return file instanceof SimInode && unreadable.has(file) && fails() ? code : undefined;
   };
   volume.faults.add(fault);
-  return () => {
+  return (nowMs: number): void => {
+    for (const name of containerNames) readErrorsUntilMs.set(name, nowMs);
     volume.faults.delete(fault);
     unreadable.clear();
   };
@@ -31,7 +32,7 @@ async function repairUnreadable(context: FaultContext): Promise<void> {
   const volumes = new Set(run.nodes.flatMap(({ blockVolumes }) => blockVolumes));
   const ends = [...volumes].map((one) => forbidReads(one, code, () => random.chance(percent)));
   await repair(run);
-  for (const end of ends) end();
+  for (const end of ends) end(run.nowMs);
 }
 
 export const READ_FAULTS: readonly Fault[] = [

@@ -25,11 +25,14 @@ export function listeners(run: Run): Observer {
   };
 }
 
-function hasUnreadableSource({ ledger, volumes }: Run, id: number): boolean {
+/** A copy that has begun during read errors ends within this time after them. */
+const COPY_MS = 5000;
+
+function hasUnreadableSource({ ledger, volumes, nowMs }: Run, id: number): boolean {
   const ownerOf = (one: number): number => ledger.shards.get(one)?.ownerId ?? one;
   const names = volumes.flatMap((volume) => [
     ...(volume.hasDied ? volume.containerNames : []),
-    ...volume.namesWithReadErrors,
+    ...[...volume.readErrorsUntilMs].flatMap(([name, ms]) => (nowMs < ms + COPY_MS ? [name] : [])),
   ]);
   return names.some((name) => ownerOf(Number(name)) === ownerOf(id));
 }

@@ -39,8 +39,8 @@ export class Volume extends SimDisk {
   readonly deletedPaths = new Set<string>();
   /** The intact files whose reads a fault makes fail for now. */
   readonly unreadable = new Set<SimInode>();
-  /** The containers that have had such files. A copy from that time may lack blocks. */
-  readonly namesWithReadErrors = new Set<string>();
+  /** Until when each container has had such files. A copy from that time may lack blocks. */
+  readonly readErrorsUntilMs = new Map<string, number>();
   /** Called for each operation that succeeds, just before it takes effect. */
   readonly watchers = new Set<(use: DiskUse) => void>();
 
