@@ -39,6 +39,7 @@ const WATCH_MS = 1000;
 /** A client repeats a call that takes two seconds. */
 const REPLY_MS = 1000;
 const MAX_JOBS = 64;
+const FOLLOW_ATTEMPTS = 4;
 
 type Outcome = { readonly promotion?: Promotion | undefined } | { readonly error: unknown };
 
@@ -126,21 +127,42 @@ export class Leader implements SiteLeader {
   }
 
   #change(token: string, job: SiteJob): Promise<Promotion | undefined> {
-    const result = this.#changing.then(async () => {
-      if (this.#site()?.token === token) return undefined;
-      const [configuration, promotion] = await this.#decide(
-        new SetUp(this.#host, this.#deps, token),
-        job,
-      );
-      if (configuration === undefined) return undefined;
-      this.#host.signal.throwIfAborted();
-      await this.#host.om.call('configureSite', configuration);
-      this.#currentWork();
-      return promotion;
-    });
+    const result = this.#changing.then(() =>
+      job.kind === 'follow' ? this.#follow(token, job) : this.#configure(token, job),
+    );
     // The caller of each change gets its failure.
     this.#changing = result.catch(() => undefined);
     return result;
+  }
+
+  /**
+   * A retired store still moves inline bytes to blocks, for example for a client of Ozone. It may
+   * follow a copy only when a point has those changes too, so it sends them and tries again.
+   */
+  async #follow(token: string, job: SiteJob): Promise<Promotion | undefined> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.#configure(token, job);
+      } catch (error) {
+        const hasUnsent = this.#host.read(
+          (rows) => rows.get(SITE_ROLE, '') === 'retired' && !isCovered(rows),
+        );
+        const isRefused = isStoreError(error, 'PreconditionFailed');
+        if (!hasUnsent || !isRefused || attempt === FOLLOW_ATTEMPTS) throw error;
+      }
+      await this.#sync();
+    }
+  }
+
+  async #configure(token: string, job: SiteJob): Promise<Promotion | undefined> {
+    if (this.#site()?.token === token) return undefined;
+    const setUp = new SetUp(this.#host, this.#deps, token);
+    const [configuration, promotion] = await this.#decide(setUp, job);
+    if (configuration === undefined) return undefined;
+    this.#host.signal.throwIfAborted();
+    await this.#host.om.call('configureSite', configuration);
+    this.#currentWork();
+    return promotion;
   }
 
   async #decide(

@@ -6,6 +6,7 @@ import { eventually } from 'kontiki/testing';
 import { bytesOf, clientOf } from '../../minio/test/content.test-support.js';
 import type { EmbeddedStore } from '../../node/embedded.js';
 import { QUICK, untilHealthy, WAIT_MS } from '../../node/test/cluster.test-support.js';
+import { CURRENT } from '../../rpc/api/om-api.js';
 import { fill, KEY, MIB, objectsIn, repliesOf, sites, verify } from './stores.test-support.js';
 
 const textOf = async ({ client }: EmbeddedStore, key: string) =>
@@ -381,6 +382,27 @@ test('a store that follows its copy gets back the blocks that it has lost', asyn
   const { movedBytes } = await admin.site.follow({ ...world.access, discards: true });
   assert.equal(movedBytes, MIB);
   assert.ok(bytes.equals(await store.client.getBytes('data', 'large')));
+});
+
+test('a store that has moved inline bytes since its hand-over can follow its copy', async () => {
+  await using world = sites();
+  const om = { settings: { ...QUICK.om.settings, inlineDelayMs: 3_600_000 } };
+  const store = await world.start('primary', { buckets: ['data'], om });
+  const { site, cluster } = store.client.admin;
+  const ref = { volume: 's3v', bucket: 'data', key: 'tiny', withBlocks: true };
+  const s3 = clientOf(store.endpoint);
+  await eventually('the OM takes inline bytes', async () => {
+    await s3.putObject({ Bucket: 'data', Key: 'tiny', Body: 'bytes' });
+    const { blocks } = await cluster.om.call('getKey', { ...ref, ...CURRENT });
+    return blocks[0]?.inline !== undefined;
+  });
+  s3.destroy();
+  await site.set({ ...world.access, everyMs: 86_400_000 });
+  await site.sync({ handsOver: true });
+  // A client of Ozone reads like this.
+  assert.equal((await cluster.om.call('getKey', ref)).blocks[0]?.inline, undefined);
+  assert.equal((await site.follow({ ...world.access, discards: true })).role, 'standby');
+  assert.equal(await textOf(store, 'tiny'), 'bytes');
 });
 
 test('a first copy shows its progress, and resumes after a restart', async () => {
