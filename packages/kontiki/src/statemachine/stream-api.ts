@@ -8,9 +8,14 @@ import type { RaftClientRequest } from '../protocol/requests.js';
  */
 export interface DataStreamSink {
   /**
+   * Set it if the sink can use data in a `SharedArrayBuffer`, as `fs`, `zlib` and `createHash` can.
+   * Otherwise the main thread copies each packet that arrives on an I/O thread.
+   */
+  readonly acceptsSharedMemory?: boolean | undefined;
+  /**
    * Stores the next bytes; `offset` is the count of all earlier ones. `data` lies in a network
    * buffer that is reused once the result has settled: copy what you keep. The buffer may be
-   * shared or resizable, which some web APIs refuse.
+   * resizable, which some web APIs refuse.
    */
   write(data: Uint8Array, offset: number): Promise<void> | void;
   /** If present, gets all packets that have queued up in one call. */

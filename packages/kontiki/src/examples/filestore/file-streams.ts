@@ -21,6 +21,7 @@ interface FileHeader {
 
 /** A file that arrives as a data stream. It has a temporary name until it is linked. */
 export class StreamedFile implements DataStreamSink {
+  readonly acceptsSharedMemory = true;
   readonly path: string;
   readonly length: number;
   readonly partPath: string;

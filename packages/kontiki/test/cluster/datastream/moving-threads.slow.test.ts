@@ -28,8 +28,8 @@ test('data streams move to threads and back, and every stream is stored', { skip
   await using client = t.cluster.client({ options });
   const route = { routingTable: RoutingTable.chain(t.ids) };
   const stored = new Map<string, Buffer>();
-  const upload = async (sizeBytes: number): Promise<void> => {
-    const [key, data] = [`s${stored.size}`, randomBytes(sizeBytes)];
+  const upload = async (sizeBytes: number, key = `s${stored.size}`): Promise<void> => {
+    const data = randomBytes(sizeBytes);
     stored.set(key, data);
     const output = client.dataStream().stream(key, route);
     await pipeline(Readable.from([data.subarray(0, 5), data.subarray(5)]), output);
@@ -48,6 +48,8 @@ test('data streams move to threads and back, and every stream is stored', { skip
   // The three connections of the chain have two ends each.
   const isMoved = () => pool.flows().filter(({ thread }) => thread !== undefined).length === 6;
   await uploadUntil('all ends on threads', 100_000, isMoved);
+  await upload(3_000_000);
+  await upload(3_000_000, 'shared');
   const read = await client.dataStream().streamReadOnly('s0').toArray();
   assert.ok(stored.get('s0')?.equals(Buffer.concat(read)));
 
@@ -60,6 +62,7 @@ test('data streams move to threads and back, and every stream is stored', { skip
   await t.cluster.waitForAgreement();
   for (const id of t.ids) {
     assert.deepEqual(t.machine(id).applied, stored);
+    assert.deepEqual([...t.machine(id).inSharedMemory], ['shared']);
     assert.deepEqual([t.metric(id, 'failed_streams'), t.metric(id, 'fetched_streams')], [0, 0]);
   }
 });

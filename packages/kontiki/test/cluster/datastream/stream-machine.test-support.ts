@@ -15,17 +15,20 @@ export const text = (bytes: Uint8Array | undefined): string => `${Buffer.from(by
 /** Keeps a stream in memory, and reports each call to its machine. */
 class MemorySink implements DataStreamSink {
   readonly name: string;
+  readonly acceptsSharedMemory: boolean;
   readonly chunks: Buffer[] = [];
   readonly #machine: StreamMachine;
 
   constructor(name: string, machine: StreamMachine) {
     this.name = name;
+    this.acceptsSharedMemory = name.startsWith('shared');
     this.#machine = machine;
   }
 
   async write(data: Uint8Array, offset: number): Promise<void> {
     await this.#machine.writes.pass();
     this.#machine.note(`write ${this.name} ${offset}+${data.length}`);
+    if (data.buffer instanceof SharedArrayBuffer) this.#machine.inSharedMemory.add(this.name);
     this.chunks.push(Buffer.from(data));
   }
 
@@ -48,6 +51,8 @@ export class StreamMachine extends BaseStateMachine {
   /** By the index of their entries. */
   readonly linked = new Map<number, Buffer>();
   readonly applied = new Map<string, Buffer | undefined>();
+  /** The streams that got shared memory. A sink accepts that if its name begins with `shared`. */
+  readonly inSharedMemory = new Set<string>();
   readonly writes = new Gate();
   readonly reads = new Gate();
   readonly starts = new Gate();

@@ -24,6 +24,7 @@ interface StreamTarget {
 
 /** Writes a data stream to a block's file. Only a PutBlock through Raft commits the bytes. */
 export class BlockSink implements DataStreamSink {
+  readonly acceptsSharedMemory = true;
   readonly #target: StreamTarget;
 
   constructor(target: StreamTarget) {
