@@ -29,6 +29,8 @@ const STREAM_OPTIONS: OptionTypesOf<DataStreamOptions> = {
   sendsAhead: 'boolean',
   signal: 'signal',
 };
+// Only the object store uses this option, so a warning does not suggest it.
+Object.defineProperty(STREAM_OPTIONS, 'sendsAhead', { enumerable: false });
 
 let loading: Promise<typeof import('./stream-client.js')> | undefined;
 

@@ -21,3 +21,17 @@ test('a released method warns once about an option that it ignores', async (t) =
     ],
   );
 });
+
+test('the warning about an option of a data stream suggests only public options', async (t) => {
+  const warn = t.mock.method(process, 'emitWarning', () => undefined);
+  const group = createGroup(groupIdOf('unused'), parsePeers('n0:127.0.0.1:1'));
+  const client = RaftClient.create({ group });
+  await client.close();
+  const output = client.dataStream().stream('', { sendsAhead: true, other: 1 } as never);
+  await assert.rejects(output.close(), /closed/);
+  const known = 'routingTable, primary, sync, commit, packetBytes, signal';
+  assert.deepEqual(
+    warn.mock.calls.map((call) => call.arguments[0]),
+    [`dataStream().stream: unknown option "other"; there are: ${known}`],
+  );
+});
