@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
@@ -60,7 +60,8 @@ async function groupOf(t: TestContext, settings = SETTINGS) {
   // A member with an empty log cannot elect another.
   for (const serverId of IDS) await old.raft.io().sendReadOnly(one.encode('n'), { serverId });
   const runsFile = join(folder, 'runs');
-  const runs = () => (existsSync(runsFile) ? readFileSync(runsFile, 'utf8').trim().split(' ') : []);
+  writeFileSync(runsFile, '');
+  const runs = () => readFileSync(runsFile, 'utf8').split(' ').slice(0, -1);
   const command = (...args: string[]) => kontiki(...args, '--peers', peers);
   const termOf = async (id: string) =>
     (await old.raft.groupManagement(id).info(old.raft.groupId)).diagnostics.values.term;
