@@ -34,3 +34,30 @@ test('an idle cache becomes empty, and then has no timer', async () => {
   await runtime.advance(120_000);
   assert.deepEqual([cache.get('name'), runtime.scheduled.size], [undefined, 0]);
 });
+
+test('a scan leaves most of a cache alone, and a name that comes often still gets in', async () => {
+  const runtime = new ManualRuntime();
+  const cache = cacheOf(runtime);
+  const misses = (name: string): number => {
+    if (cache.get(name) !== undefined) return 0;
+    if (cache.admits()) cache.set(name, 0);
+    return 1;
+  };
+  const scan = (from: number, count: number) =>
+    Array.from({ length: count }, (_, n) => `${from + n}`).filter(
+      (name) => misses(name) && cache.get(name) !== undefined,
+    ).length;
+  assert.equal(scan(1000, 1000), 1000, 'all are admitted while there is room');
+  const admitted = scan(2000, 4000);
+  assert.ok(admitted > 400 && admitted < 600, `${admitted}`);
+  for (let period = 1; period <= 16; period++) {
+    let missed = 0;
+    for (let round = 0; round < 100; round++) {
+      missed += misses(`p${period}`);
+      for (let other = 1; other < period; other++) cache.admits();
+    }
+    assert.ok(missed < 60, `${missed} misses with the period ${period}`);
+  }
+  await runtime.advance(60_000);
+  assert.equal(scan(7000, 100), 100, 'all are admitted again after the scan');
+});

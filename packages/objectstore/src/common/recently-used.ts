@@ -6,6 +6,8 @@ const GENERATION_MS = 60_000;
 const ENTRY_BYTES = 256;
 /** A larger share of the limit would drive out many entries for one. */
 const LARGEST_SHARE = 1 / 256;
+/** The share of new entries that a cache admits while it overflows. */
+const ADMITTED_SHARE = 1 / 8;
 
 /**
  * A cache with a limit on its memory. Entries are added to the young one of two generations, and
@@ -19,6 +21,9 @@ export class RecentlyUsed<Value> {
   #old = new Map<string, Value>();
   #youngBytes = 0;
   #timer: Timer | undefined;
+  /** Whether entries were last dropped for lack of room, and not for their age. */
+  #isOverflowing = false;
+  #draw = 0;
 
   constructor(
     maxBytes: number,
@@ -38,11 +43,22 @@ export class RecentlyUsed<Value> {
     return old;
   }
 
+  /**
+   * Whether to add an entry that was missed. While the cache overflows, few are drawn. A scan then
+   * costs little and drives out little, and an entry that is wanted often still gets in.
+   */
+  admits(): boolean {
+    if (!this.#isOverflowing) return true;
+    // A plain counter could miss the same name for ever, if the requests repeat with its period.
+    this.#draw = (Math.imul(this.#draw, 1_664_525) + 1_013_904_223) >>> 0;
+    return this.#draw < ADMITTED_SHARE * 2 ** 32;
+  }
+
   set(name: string, value: Value): void {
     const bytes = ENTRY_BYTES + name.length + this.#bytesOf(value);
     this.delete(name);
     if (bytes > this.#maxBytes * LARGEST_SHARE) return;
-    if (this.#youngBytes + bytes > this.#maxBytes / 2) this.#age();
+    if (this.#youngBytes + bytes > this.#maxBytes / 2) this.#age(this.#old.size > 0);
     this.#young.set(name, value);
     this.#youngBytes += bytes;
     this.#timer ??= this.#schedule();
@@ -63,7 +79,8 @@ export class RecentlyUsed<Value> {
     this.#age();
   }
 
-  #age(): void {
+  #age(isOverflowing = false): void {
+    this.#isOverflowing = isOverflowing;
     this.#old = this.#young;
     this.#young = new Map();
     this.#youngBytes = 0;

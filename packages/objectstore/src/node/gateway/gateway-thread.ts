@@ -212,7 +212,8 @@ export class GatewayThread {
   #dispatcher({ omStamps: stamps }: ThreadSetup, reads: ThreadReads | undefined): ControlHandler {
     const channel = this.#channel;
     const { runtime } = this.#platform;
-    const onPlaces: KeptLookupsOptions['onPlaces'] = (places) => reads?.keep(places);
+    const onPlaces: KeptLookupsOptions['onPlaces'] = (places, isKept) =>
+      isKept ? reads?.keep(places) : reads?.keepOnce(places);
     const lookups =
       stamps && new KeptLookups({ channel, runtime, stamps, parse: parseLookup, onPlaces });
     return async (given) => {

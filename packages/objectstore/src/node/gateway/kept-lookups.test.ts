@@ -58,8 +58,8 @@ async function setUp(t: TestContext) {
     post: (batch) => channel.receive(batch),
     handlers: {
       control: async (request) => ({ result: await dispatch(request) }),
-      lookUp: ({ args }) =>
-        lookUpFor({ dispatch, omStamps: stamps, datanode: () => undefined }, args),
+      lookUp: (lookup) =>
+        lookUpFor({ dispatch, omStamps: stamps, datanode: () => undefined }, lookup),
     },
   });
   const channel: Channel<unknown, Api> = new Channel<unknown, Api>({
@@ -177,4 +177,26 @@ test('a reply that is not used for two minutes is dropped', async (t) => {
   await sizeOf('used');
   await sizeOf('unused');
   assert.deepEqual(calls.slice(2), ['catchUp', 'catchUp', 'lookup']);
+});
+
+test('during a scan, few lookups are kept, but one that was outdated is kept again', async (t) => {
+  const { put, sizeOf, calls } = await setUp(t);
+  const lookupsFor = async (keys: readonly string[]) => {
+    calls.length = 0;
+    await Promise.all(keys.map((key) => sizeOf(key)));
+    return calls.filter((method) => method === 'lookup').length;
+  };
+  // The cache has room for about 500 of these.
+  const keysFrom = (first: number, count: number) =>
+    Array.from({ length: count }, (_, n) => `${first + n}`.padEnd(32_000, '.'));
+  await lookupsFor(keysFrom(0, 400));
+  await sizeOf('changing');
+  await lookupsFor(keysFrom(400, 200));
+  await lookupsFor(keysFrom(600, 100));
+  const repeated = await lookupsFor(keysFrom(600, 100));
+  assert.ok(repeated > 75 && repeated < 100, `${repeated}`);
+  for (const size of [1, 2, 3]) {
+    put('changing', { size });
+    assert.deepEqual([await lookupsFor(['changing']), await lookupsFor(['changing'])], [1, 0]);
+  }
 });

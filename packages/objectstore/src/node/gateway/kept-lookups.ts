@@ -36,7 +36,7 @@ export interface KeptLookupsOptions {
   readonly stamps: ArrayBufferLike;
   /** Checks the arguments of a lookup, which the main thread then need not do. */
   parse(args: unknown): unknown;
-  onPlaces(places: readonly PlacedBlock[]): void;
+  onPlaces(places: readonly PlacedBlock[], isKept: boolean): void;
 }
 
 const bytesOf = ({ text, seen }: Kept): number => text.length + 8 * seen.length;
@@ -72,10 +72,11 @@ export class KeptLookups {
     }
     const { result, seen, places } = await channel.call('lookUp', {
       args: this.#options.parse(args),
+      isToKeep: kept !== undefined || this.#kept.admits(),
     });
     if (seen === undefined) this.#kept.delete(name);
     else this.#kept.set(name, { text: JSON.stringify(result), seen });
-    if (places !== undefined) onPlaces(places);
+    if (places !== undefined) onPlaces(places, seen !== undefined);
     return result;
   }
 

@@ -5,7 +5,7 @@ import type { ControlHandler } from '../../rpc/control/control-protocol.js';
 import type { ResultOf } from '../../rpc/control/service.js';
 import type { PlacedBlock } from '../../rpc/datanode/local-blocks.js';
 import type { DatanodeRole } from '../../rpc/role.js';
-import type { StampedLookup } from './protocol.js';
+import type { StampedLookup, ThreadLookup } from './protocol.js';
 import { KEPT_BLOCK_BYTES } from './thread-reads.js';
 
 type Found = ResultOf<OmQueries, 'lookup'>;
@@ -20,21 +20,23 @@ export interface LookupHost {
  * An ordinary lookup at this node's member of the OM, with what the thread needs to keep it. The
  * thread has parsed `args`.
  */
-export async function lookUpFor(host: LookupHost, args: unknown): Promise<StampedLookup> {
-  const read = new StampedRead(host.omStamps);
-  const { onRead } = read;
+export async function lookUpFor(
+  host: LookupHost,
+  { args, isToKeep }: ThreadLookup,
+): Promise<StampedLookup> {
+  const read = isToKeep ? new StampedRead(host.omStamps) : undefined;
   const request = {
     service: 'om',
     method: 'lookup',
     requestId: '',
     args,
-    onRead,
+    onRead: read?.onRead,
     isParsed: true,
   } as const;
   const result = (await host.dispatch(request)) as Found;
   // A synced file grows on the datanodes, without a change of its rows (spec: O-61).
   if (result.key?.openId !== undefined) return { result, seen: undefined, places: undefined };
-  return { result, seen: read.seen, places: await placesFor(host, result, args as ReadOptions) };
+  return { result, seen: read?.seen, places: await placesFor(host, result, args as ReadOptions) };
 }
 
 /** The places of a small object that is about to be read whole. They save the thread a call. */

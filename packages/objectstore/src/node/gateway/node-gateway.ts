@@ -98,7 +98,7 @@ function poolOf(
     }),
     handlers: {
       control: async (request) => ({ result: await local.dispatch(request) }),
-      lookUp: ({ args }) => lookUpFor(local, args),
+      lookUp: (lookup) => lookUpFor(local, lookup),
       checkReady: () => health.checkReady?.(),
       isSafeToStop: async () => ({ isSafe: (await health.isSafeToStop?.()) === true }),
       audit: (entry) => environment.audit?.add(entry),

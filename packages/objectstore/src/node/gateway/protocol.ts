@@ -115,6 +115,11 @@ export interface LogLine {
   readonly error: { readonly message: string; readonly stack: string | undefined } | undefined;
 }
 
+export interface ThreadLookup extends Pick<ControlRequest, 'args'> {
+  /** Whether the thread wants to use the result again, for which it needs the stamps. */
+  readonly isToKeep: boolean;
+}
+
 export interface StampedLookup {
   readonly result: unknown;
   /** Undefined if the result must not be used again. */
@@ -143,7 +148,7 @@ export function unpackRecord([
 /** What the main thread serves. */
 export interface MainApi extends DatanodeApi {
   control(args: ControlRequest): { readonly result: unknown };
-  lookUp(args: Pick<ControlRequest, 'args'>): StampedLookup;
+  lookUp(args: ThreadLookup): StampedLookup;
   checkReady(args: Empty): void;
   isSafeToStop(args: Empty): { readonly isSafe: boolean };
   served(args: { readonly records: readonly PackedRecord[] }): void;

@@ -74,3 +74,18 @@ test('a place that has failed is not used again (O-116)', async () => {
   await reads.read({ block: BLOCK, start: 0, end: 1 });
   assert.equal(await offsetOf(), 2);
 });
+
+test('a place that is kept once serves one read, and only on a prompt disk (O-116)', async () => {
+  const { reads, promptDisks, offsetOf } = setUp();
+  reads.keepOnce([[BLOCK, placeAt(0)]]);
+  assert.deepEqual([await offsetOf(), await offsetOf()], [0, 1]);
+  reads.keepOnce([[BLOCK, placeAt(0)]]);
+  promptDisks.pop();
+  assert.equal(await offsetOf(), 2);
+});
+
+test('places that no read has taken do not pile up', async () => {
+  const { reads, offsetOf } = setUp();
+  for (let n = 0; n < 2000; n++) reads.keepOnce([[{ ...BLOCK, localId: 2 + n }, placeAt(0)]]);
+  assert.equal(await offsetOf(), 1);
+});

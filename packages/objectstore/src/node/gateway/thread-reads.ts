@@ -14,6 +14,7 @@ const NOTE_MS = 100;
 /** For a larger block, asking for its place costs little beside reading it. */
 export const KEPT_BLOCK_BYTES = 2 * 1024 * 1024;
 const MAX_KEPT_BYTES = 8 * 1024 * 1024;
+const MAX_KEPT_ONCE = 1024;
 
 export interface ThreadReadsOptions {
   readonly channel: Pick<
@@ -44,6 +45,7 @@ function bytesOf({ disk, path, slices }: BlockPlace): number {
 export class ThreadReads implements LocalBlocks {
   readonly #options: ThreadReadsOptions;
   readonly #kept: RecentlyUsed<BlockPlace>;
+  readonly #keptOnce = new Map<string, BlockPlace>();
   #unnotedBytes = 0;
 
   constructor(options: ThreadReadsOptions) {
@@ -55,6 +57,13 @@ export class ThreadReads implements LocalBlocks {
     for (const [block, place] of places) this.#kept.set(nameOf(block), place);
   }
 
+  /** For the next read alone. A scan thus leaves nothing behind for the garbage collector. */
+  keepOnce(places: readonly PlacedBlock[]): void {
+    // No read follows a lookup whose request is refused, or whose object is not modified.
+    if (this.#keptOnce.size >= MAX_KEPT_ONCE) this.#keptOnce.clear();
+    for (const [block, place] of places) this.#keptOnce.set(nameOf(block), place);
+  }
+
   place(range: BlockRange): BlockPlace | Promise<BlockPlace | undefined> {
     const { channel, promptDisks } = this.#options;
     const { block, start, end } = range;
@@ -62,7 +71,8 @@ export class ThreadReads implements LocalBlocks {
       return channel.call('place', range);
     }
     const name = nameOf(block);
-    const kept = this.#kept.get(name);
+    const kept = this.#keptOnce.get(name) ?? this.#kept.get(name);
+    this.#keptOnce.delete(name);
     if (kept !== undefined && promptDisks().includes(kept.disk)) return kept;
     return channel.call('place', range).then((place) => {
       if (place !== undefined) this.#kept.set(name, place);
