@@ -1,3 +1,4 @@
+import { InFlightMap } from '../common/in-flight.js';
 import { loopSize } from '../common/loop-size.js';
 import { RecentlyUsed } from '../common/recently-used.js';
 import { pagerOf } from './engine/pages.js';
@@ -27,7 +28,10 @@ export class FlushedRows {
   readonly #resident = new Map<string, string>();
   readonly #cache: RecentlyUsed<Cached>;
   /** A flush takes out the keys that it changes, so that a late fetch does not reach the cache. */
-  readonly #loading = new Map<string, { readonly since: number; readonly row: Promise<unknown> }>();
+  readonly #loading = new InFlightMap<
+    string,
+    { readonly since: number; readonly row: Promise<unknown> }
+  >();
 
   constructor(context: StoredContext, rows: StoredRows, cacheBytes = CACHE_BYTES) {
     this.#context = context;

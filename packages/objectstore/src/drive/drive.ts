@@ -9,6 +9,7 @@
 
 import type { Runtime, Timer } from 'kontiki';
 import { MAX_DEPTH } from '../common/file-threads.js';
+import { InFlightList } from '../common/in-flight.js';
 import { durationText } from '../model/text.js';
 import type { DriveState } from './drive-state.js';
 
@@ -63,7 +64,7 @@ export const isAnyDriveHung = (): boolean => hungDrives > 0;
 
 export class Drive {
   readonly #options: DriveOptions;
-  readonly #running = new Set<Operation>();
+  readonly #running = new InFlightList<Operation>();
   #waiting: Operation[] = [];
   #pace: Pace = 'prompt';
   #usedSlots = 0;
@@ -140,7 +141,7 @@ export class Drive {
 
   async #execute(operation: Operation): Promise<void> {
     operation.startTick = this.#tick;
-    this.#running.add(operation);
+    const remove = this.#running.add(operation);
     const slots = operation.options?.isCompound ? 0 : 1;
     this.#usedSlots += slots;
     this.#timer ??= this.#schedule();
@@ -151,7 +152,7 @@ export class Drive {
     } catch (error) {
       operation.reject(error);
     }
-    this.#running.delete(operation);
+    remove();
     this.#usedSlots -= slots;
     if (this.#pace === 'hung') {
       if (this.#running.size > 0) return;

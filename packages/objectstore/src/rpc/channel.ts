@@ -1,5 +1,6 @@
 /** Calls in both directions between two threads or processes. Those of one tick share a message. */
 import type { Timer, Timers } from 'kontiki';
+import { InFlightMap } from '../common/in-flight.js';
 import { type ErrorRecord, fromErrorRecord, toErrorRecord } from '../model/errors.js';
 import type { ArgsOf, MethodName, ResultOf } from './control/service.js';
 
@@ -62,7 +63,7 @@ function attachedAt(at: Place, attachments: readonly unknown[]): unknown {
 
 export class Channel<Own, Other> {
   readonly #options: ChannelOptions<Own>;
-  readonly #pending = new Map<number, Pending>();
+  readonly #pending = new InFlightMap<number, Pending>();
   #items: string[] = [];
   #attachments: unknown[] = [];
   #moved: object[] = [];
@@ -132,8 +133,7 @@ export class Channel<Own, Other> {
         void this.#serve(id, kind, value);
         continue;
       }
-      const pending = this.#pending.get(id);
-      this.#pending.delete(id);
+      const pending = this.#pending.delete(id);
       if (kind === RESULT) pending?.resolve(value ?? undefined);
       else pending?.reject((this.#options.errors?.decode ?? fromErrorRecord)(value as ErrorRecord));
     }

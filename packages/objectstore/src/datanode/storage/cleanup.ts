@@ -100,7 +100,7 @@ export class Cleanup {
         // The records of truncated log entries are staged until here, which keeps their packs.
         const applied = environment.index.get(APPLIED, pipelineId ?? '')?.index ?? -1;
         const { staged } = container.packs;
-        for (const [index, { isRecovered, localId }] of staged) {
+        for (const { index, isRecovered, localId } of staged.values()) {
           // An idle log never passes the index of an entry that a crash has kept out of it.
           const isDeleted =
             isRecovered === true &&

@@ -1,4 +1,5 @@
 import { Semaphore } from 'kontiki/internal';
+import { InFlightMap } from '../../common/in-flight.js';
 import { loopSize } from '../../common/loop-size.js';
 import { numberKey, numberOfKey } from '../../db/keys.js';
 import type { Table, Transaction } from '../../db/types.js';
@@ -34,7 +35,7 @@ const READY = Promise.resolve();
 /** A node may have a million closed containers, which do without these collections. */
 class InFlight {
   readonly openBlocks = new Map<number, OpenBlock>();
-  readonly proposed = new Map<number, Chunk>();
+  readonly proposed = new InFlightMap<number, Chunk>();
   readonly finalizing = new Set<number>();
   readonly pieceWrites = new Set<Promise<unknown>>();
 }

@@ -5,6 +5,7 @@
 
 import type { TermIndex } from 'kontiki';
 import { readBuffer, unlessMissing } from '../../common/files.js';
+import { InFlightMap } from '../../common/in-flight.js';
 import { loopSize } from '../../common/loop-size.js';
 import { levelOf } from '../../db/levels.js';
 import type { Chunk } from '../../model/checksums.js';
@@ -75,7 +76,7 @@ export const packBytesForPieces = ({ index, settings }: Environment): number =>
 /** The pack files of one container. */
 export class Packs {
   /** By log index, in the order of their positions. */
-  readonly staged = new Map<number, StagedRecord>();
+  readonly staged = new InFlightMap<number, StagedRecord>();
   readonly #environment: Environment;
   readonly #owner: PackOwner;
   readonly #queue: Queued[] = [];

@@ -1,4 +1,5 @@
 import type { Runtime } from 'kontiki';
+import { InFlightMap } from '../../common/in-flight.js';
 import { RecentlyUsed } from '../../common/recently-used.js';
 import type { Channel } from '../../rpc/channel.js';
 import type {
@@ -45,7 +46,7 @@ function bytesOf({ disk, path, slices }: BlockPlace): number {
 export class ThreadReads implements LocalBlocks {
   readonly #options: ThreadReadsOptions;
   readonly #kept: RecentlyUsed<BlockPlace>;
-  readonly #keptOnce = new Map<string, BlockPlace>();
+  readonly #keptOnce = new InFlightMap<string, BlockPlace>();
   #unnotedBytes = 0;
 
   constructor(options: ThreadReadsOptions) {
@@ -71,8 +72,7 @@ export class ThreadReads implements LocalBlocks {
       return channel.call('place', range);
     }
     const name = nameOf(block);
-    const kept = this.#keptOnce.get(name) ?? this.#kept.get(name);
-    this.#keptOnce.delete(name);
+    const kept = this.#keptOnce.delete(name) ?? this.#kept.get(name);
     if (kept !== undefined && promptDisks().includes(kept.disk)) return kept;
     return channel.call('place', range).then((place) => {
       if (place !== undefined) this.#kept.set(name, place);

@@ -1,5 +1,6 @@
 import type { ClientStream } from 'kontiki';
 import type { ReplaceableChannel } from 'kontiki/internal';
+import { InFlightMap } from '../../common/in-flight.js';
 import { fromErrorRecord, StoreError } from '../../model/errors.js';
 import { CONTROL_LIMITS } from '../transport.js';
 import {
@@ -24,7 +25,7 @@ export class Connection {
   readonly #stream: ClientStream;
   /** Until the first request has named the caller. */
   #from: ControlCaller | undefined;
-  readonly #pending = new Map<number, Settle>();
+  readonly #pending = new InFlightMap<number, Settle>();
   #state: 'open' | 'retired' | 'ended' = 'open';
   #lastId = 0;
   /** The value of `replies` when the last ping was sent. */

@@ -7,6 +7,7 @@ import {
   type Timer,
 } from 'kontiki';
 import { loanOf, type MessagePool, unlessAborted } from 'kontiki/internal';
+import { InFlightList } from '../../common/in-flight.js';
 import { StallWatch } from '../../common/stall-watch.js';
 import type { BlockId, BlockRef, Pipeline } from '../../model/blocks.js';
 import { type Chunk, digestOf, lengthOf, RunningChecksums } from '../../model/checksums.js';
@@ -62,7 +63,7 @@ export class PipelineWriter {
   readonly #options: PipelineWriterOptions;
   readonly #groupId: RaftGroupId;
   /** Each ends a wait for this process's datanode. */
-  readonly #localWaits = new Set<(error: Error) => void>();
+  readonly #localWaits = new InFlightList<(error: Error) => void>();
   #isClosed = false;
   #stall: StoreError | undefined;
   readonly #routes = new StreamRoutes();
@@ -250,8 +251,7 @@ export class PipelineWriter {
   #untilClosed<Result>(work: Promise<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
       if (this.#isClosed) reject(closed());
-      this.#localWaits.add(reject);
-      void work.then(resolve, reject).then(() => this.#localWaits.delete(reject));
+      void work.then(resolve, reject).then(this.#localWaits.add(reject));
     });
   }
 

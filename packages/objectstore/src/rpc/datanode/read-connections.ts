@@ -1,5 +1,6 @@
 import type { ClientStream, StreamListener, TlsOptions, TransportLimits } from 'kontiki';
 import { isMisrouted, MessagePool, type ReplaceableChannel } from 'kontiki/internal';
+import { InFlightMap } from '../../common/in-flight.js';
 import { addAbortListener, removeAbortListener } from '../../common/signals.js';
 import { StallWatch } from '../../common/stall-watch.js';
 import { addressOf } from '../../model/address.js';
@@ -80,7 +81,7 @@ class ReadConnection {
   readonly #options: ReadConnectionsOptions;
   readonly #pool: MessagePool;
   readonly #onSilence: () => void;
-  readonly #pending = new Map<string, Settle>();
+  readonly #pending = new InFlightMap<string, Settle>();
   readonly #stallWatch: StallWatch;
   #shared: ClientStream | undefined;
   /** Earlier shared streams, which end after their last reply. */
