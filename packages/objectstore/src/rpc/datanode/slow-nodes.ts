@@ -5,6 +5,7 @@
  * evenly overloaded, has no slow node.
  */
 import type { Clock } from 'kontiki';
+import { InFlightList } from '../../common/in-flight.js';
 
 /** A smaller transfer counts as this size, because most of its time is latency. */
 const MIN_WEIGHT_BYTES = 512 * 1024;
@@ -31,12 +32,15 @@ interface NodePace {
 export class SlowNodes {
   readonly #clock: Clock;
   readonly #nodes = new Map<string, NodePace>();
+  /** The reads that wait for a response, oldest first. */
+  readonly #waits = new InFlightList<{ readonly id: string; readonly beganAtMs: number }>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   has(id: string): boolean {
+    this.#noteLongWait(id);
     const node = this.#nodes.get(id);
     if (node === undefined || node.laggingMs < SLOW_AFTER_MS) return false;
     return this.#clock.nowMs() < node.notedAtMs + node.pauseMs && this.#lags(id, node.msPerMib);
@@ -87,6 +91,23 @@ export class SlowNodes {
     return true;
   }
 
+  /**
+   * Counts the wait for a response while it lasts, so that other reads avoid a silent node before
+   * this one times out. Returns the function that ends the wait.
+   */
+  watch(id: string, beganAtMs: number): () => void {
+    return this.#waits.add({ id, beganAtMs });
+  }
+
+  #noteLongWait(id: string): void {
+    for (const wait of this.#waits) {
+      if (this.#clock.nowMs() - wait.beganAtMs < SLOW_AFTER_MS) return;
+      if (wait.id !== id) continue;
+      this.waited(id, wait.beganAtMs, 0);
+      return;
+    }
+  }
+
   #costOf(beganAtMs: number, bytes: number): number {
     return ((this.#clock.nowMs() - beganAtMs) * MIB) / Math.max(bytes, MIN_WEIGHT_BYTES);
   }
@@ -122,15 +143,20 @@ export async function* timedRead(
   mayLeave: () => boolean,
 ): AsyncGenerator<Uint8Array, void> {
   let beganAtMs = slowNodes.begin(id);
+  let endWait = slowNodes.watch(id, beganAtMs);
   try {
     for await (const part of source) {
+      endWait();
       slowNodes.ended(id, beganAtMs, part.length);
       yield part;
       if (slowNodes.has(id) && mayLeave()) return;
       beganAtMs = slowNodes.begin(id);
+      endWait = slowNodes.watch(id, beganAtMs);
     }
   } catch (error) {
     slowNodes.waited(id, beganAtMs, 0);
     throw error;
+  } finally {
+    endWait();
   }
 }
