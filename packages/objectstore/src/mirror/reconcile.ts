@@ -14,6 +14,7 @@ import { isProcessError } from '../drive/errors.js';
 import type { Copies } from './copies.js';
 import { isIntact, type Rank, rankOfGroup, UNREADABLE_RANK } from './group-rank.js';
 import type { Place } from './place.js';
+import { InterruptedChange } from './shortfall.js';
 import {
   DATABASE,
   finishUpdate,
@@ -80,10 +81,12 @@ class Comparison {
   readonly damaged = new Map<Place, string[]>();
   readonly #copies: Copies;
   readonly #hasRecord: HasRecord;
+  readonly #isStartup: boolean;
 
-  constructor(copies: Copies, hasRecord: HasRecord) {
+  constructor(copies: Copies, hasRecord: HasRecord, isStartup = false) {
     this.#copies = copies;
     this.#hasRecord = hasRecord;
+    this.#isStartup = isStartup;
   }
 
   /** Returns the best copy of each unit that differs. */
@@ -165,7 +168,8 @@ class Comparison {
   }
 
   /**
-   * A database was deleted, or was being renamed. No file of another copy could stand in for it.
+   * A database was deleted, or a crash came while it was created or renamed. No file of another
+   * copy could stand in for it. A startup cannot tell those two causes apart (spec: O-87e).
    */
   #dropWithOtherDatabases(): void {
     const databasesOf = (place: Place): string[] =>
@@ -175,7 +179,8 @@ class Comparison {
     const [best, ...others] = this.#copies.members.toSorted((a, b) => inUse(b) - inUse(a));
     for (const place of others) {
       if (`${databasesOf(place)}` === `${databasesOf(best as Place)}`) continue;
-      this.#copies.drop(place, new Error(`it has other databases than ${best?.path}`));
+      const why = `it has other databases than ${best?.path}`;
+      this.#copies.drop(place, this.#isStartup ? new InterruptedChange(why) : new Error(why));
     }
   }
 }
@@ -187,7 +192,7 @@ export async function reconcile(
 ): Promise<void> {
   await copies.onEach(finishUpdate);
   while (copies.members.length > 1) {
-    const comparison = new Comparison(copies, hasRecord);
+    const comparison = new Comparison(copies, hasRecord, true);
     const best = await comparison.run(true);
     if (best.size === 0) return;
     const { members } = copies;

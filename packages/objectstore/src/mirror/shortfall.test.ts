@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { nodeRuntime } from 'kontiki';
 import { HostEnded } from '../db/host/host-link.js';
 import { nextRoster } from './next-roster.js';
-import { shortfallOf } from './shortfall.js';
+import { InterruptedChange, shortfallOf } from './shortfall.js';
 
 function shortfallAfter(problem: Error) {
   const kept = { id: 'a', device: 'a', isMember: true };
@@ -18,6 +18,7 @@ test('writes wait for a copy that was lost without a failure of its drive (O-87e
   const ended = (isKilled: boolean) => Object.assign(new HostEnded(''), { isKilled });
   assert.equal(shortfallAfter(withCode('EMFILE')), 'growing');
   assert.equal(shortfallAfter(ended(true)), 'growing');
+  assert.equal(shortfallAfter(new InterruptedChange()), 'growing');
   assert.equal(shortfallAfter(withCode('EIO')), undefined);
   assert.equal(shortfallAfter(ended(false)), undefined);
 });

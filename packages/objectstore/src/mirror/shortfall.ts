@@ -12,11 +12,15 @@ import type { Roster } from './roster.js';
  */
 export type Shortfall = 'growing' | 'moving' | 'full';
 
+/** A crash may have interrupted a change that a copy lacks, so its drive does not count as failed. */
+export class InterruptedChange extends Error {}
+
 /** LevelDB has only the system's text for these. */
 const SHORTAGE = /Too many open files|Cannot allocate memory/i;
 
 /** Whether an error is due to a process or to the limits of the machine, and not to a drive. */
 export function isOfProcess(error: unknown): boolean {
+  if (error instanceof InterruptedChange) return true;
   if (error instanceof HostEnded) return error.isKilled;
   if (['EMFILE', 'ENFILE', 'ENOMEM'].includes(codeOf(error) as string)) return true;
   return error instanceof Error && (SHORTAGE.test(error.message) || isOfProcess(error.cause));
