@@ -13,7 +13,8 @@ const NO_COPY = new ArrayBuffer(0);
 
 /**
  * A longer message gets its buffer only once this fraction of it has arrived: a five-byte header
- * must not cost as much memory as it announces.
+ * must not cost as much memory as it announces. The stream's previous message counts too, so a
+ * steady flow of large messages needs no copy of their first bytes.
  */
 const PROMPT_BYTES = 65_536;
 const PART_BEFORE_BUFFER = 1 / 16;
@@ -51,6 +52,7 @@ export class FrameDecoder {
   #length = -1;
   #body: Uint8Array | undefined;
   #bodyBytes = 0;
+  #previousBytes = 0;
   #failure: RpcStatus | undefined;
 
   /**
@@ -199,7 +201,7 @@ export class FrameDecoder {
   /** Whether enough of a message has arrived to allocate its buffer. */
   #hasEnoughToAllocate(): boolean {
     if (this.#length <= PROMPT_BYTES || this.pool?.hasIdle(this.#length) === true) return true;
-    const needed = this.#length * PART_BEFORE_BUFFER;
+    const needed = this.#length * PART_BEFORE_BUFFER - this.#previousBytes;
     const overheadBytes = this.#chunks.length * CHUNK_OVERHEAD_BYTES;
     return this.#chunkBytes - overheadBytes - this.#offset >= needed;
   }
@@ -229,6 +231,7 @@ export class FrameDecoder {
       this.#dropReadChunk(chunk);
     }
     this.#body = undefined;
+    this.#previousBytes = body.length;
     this.#length = -1;
     this.#headBytes = 0;
     return body;

@@ -49,6 +49,19 @@ describe('frame decoder', () => {
     assert.ok(process.memoryUsage().arrayBuffers - before < length);
   });
 
+  it('gives a buffer at once to a message of up to 16 times the length of the previous one', () => {
+    for (const [length, receivedBytes] of [
+      [1_600_000, 10],
+      [1_700_000, 0],
+    ]) {
+      const decoder = new FrameDecoder(length);
+      decoder.push(frames(new Uint8Array(100_000)));
+      decoder.push(frames(new Uint8Array(length)).subarray(0, FRAME_HEAD_BYTES + 10));
+      assert.equal(drain(decoder).length, 1);
+      assert.equal(decoder.receivedBytes, receivedBytes);
+    }
+  });
+
   it('returns large messages however the bytes are split', () => {
     const large = Buffer.from(Array.from({ length: 200_000 }, (_, i) => i * 7));
     const messages = [large, Buffer.of(1), large.subarray(0, 70_000), large];

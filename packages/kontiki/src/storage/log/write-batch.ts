@@ -6,7 +6,8 @@ import { recordFrame, recordSize, writeRecord } from './segment-format.js';
 const COPY_MAX_BYTES = 64 << 10;
 const FIRST_CHUNK_BYTES = COPY_MAX_BYTES;
 const CHUNK_BYTES = 1 << 20;
-/** Chunks of each size kept for reuse by all logs of this thread. */
+/** The chunks that all logs of this thread keep for reuse. A busy log uses two first ones. */
+const SPARE_FIRST_CHUNKS_MAX = 32;
 const SPARE_CHUNKS_MAX = 8;
 const spareFirstChunks: Uint8Array[] = [];
 const spareChunks: Uint8Array[] = [];
@@ -19,8 +20,9 @@ function takeChunk(isFirst: boolean): Uint8Array {
 }
 
 function releaseChunk(chunk: Uint8Array): void {
-  const spares = chunk.length === CHUNK_BYTES ? spareChunks : spareFirstChunks;
-  if (spares.length < SPARE_CHUNKS_MAX) spares.push(chunk);
+  const isFirst = chunk.length === FIRST_CHUNK_BYTES;
+  const spares = isFirst ? spareFirstChunks : spareChunks;
+  if (spares.length < (isFirst ? SPARE_FIRST_CHUNKS_MAX : SPARE_CHUNKS_MAX)) spares.push(chunk);
 }
 
 /** A state machine data operation that an entry waits for. The promise never rejects. */

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { Deque } from '../../../common/deque.js';
 import type { Timers } from '../../../common/runtime.js';
+import { allocatePageAligned } from '../../../runtime/page-aligned.js';
 import type { BulkPacer } from './bulk-pacer.js';
 import {
   DEFAULT_FRAME_BYTES,
@@ -47,6 +48,12 @@ const NO_BUFFER = Buffer.alloc(0);
 
 function sparesOf(batchBytes: number): Buffer[] {
   return batchBytes === BATCH_BYTES ? spareBuffers : spareBulkBuffers;
+}
+
+/** A bulk buffer has a mapping of its own, which returns to the system when its thread ends. */
+function takeBuffer(batchBytes: number): Buffer {
+  const allocate = batchBytes === BATCH_BYTES ? Buffer.allocUnsafeSlow : allocatePageAligned;
+  return sparesOf(batchBytes).pop() ?? allocate(batchBytes + RESERVE_BYTES);
 }
 
 function keepSpare(buffer: Buffer): void {
@@ -186,7 +193,7 @@ export class Output {
     const isBulk = this.#bulk.length > 0 && !this.#isMixed && !this.#isServer;
     const batchBytes = isBulk ? BULK_BATCH_BYTES : BATCH_BYTES;
     this.#batchBytes = batchBytes;
-    this.#batch = sparesOf(batchBytes).pop() ?? Buffer.allocUnsafeSlow(batchBytes + RESERVE_BYTES);
+    this.#batch = takeBuffer(batchBytes);
     this.#takeControl();
     const isBulkFirst = this.#wasBulkSkipped;
     if (isBulkFirst) this.#takeBulk();
