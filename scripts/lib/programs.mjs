@@ -12,6 +12,7 @@ export const PROGRAMS = [
 /** All that they may use of `kontiki`. */
 const OF_LIBRARY = [
   'common/errors.ts',
+  'common/in-flight.ts',
   'runtime/node-runtime.ts',
   'runtime/semaphore.ts',
   'runtime/vfs/disk-space.ts',

@@ -6,6 +6,7 @@
  */
 export { UNEVEN } from '../common/balance.js';
 export { Demand, type Load, SATURATED, threadsFor } from '../common/demand.js';
+export { InFlightList, InFlightMap } from '../common/in-flight.js';
 export { Loan, loanOf } from '../common/loans.js';
 export { eventOf, type RaftLogEvent, withEvent } from '../common/log-events.js';
 export { printable } from '../common/printable.js';

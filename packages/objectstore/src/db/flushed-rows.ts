@@ -1,4 +1,4 @@
-import { InFlightMap } from '../common/in-flight.js';
+import { InFlightMap } from 'kontiki/internal';
 import { loopSize } from '../common/loop-size.js';
 import { RecentlyUsed } from '../common/recently-used.js';
 import { pagerOf } from './engine/pages.js';

@@ -8,8 +8,8 @@
  */
 
 import type { Runtime, Timer } from 'kontiki';
+import { InFlightList } from 'kontiki/internal';
 import { MAX_DEPTH } from '../common/file-threads.js';
-import { InFlightList } from '../common/in-flight.js';
 import { durationText } from '../model/text.js';
 import type { DriveState } from './drive-state.js';
 

@@ -1,6 +1,7 @@
 /** Calls in both directions between two threads or processes. Those of one tick share a message. */
+
 import type { Timer, Timers } from 'kontiki';
-import { InFlightMap } from '../common/in-flight.js';
+import { InFlightMap } from 'kontiki/internal';
 import { type ErrorRecord, fromErrorRecord, toErrorRecord } from '../model/errors.js';
 import type { ArgsOf, MethodName, ResultOf } from './control/service.js';
 

@@ -1,3 +1,4 @@
+import { InFlightMap } from '../../common/in-flight.js';
 import { AlreadyClosedException } from '../../protocol/exceptions.js';
 import type { RaftClientReply, RaftClientRequest } from '../../protocol/requests.js';
 import type { ReplySink } from '../../rpc/ratis/server/handler.js';
@@ -107,32 +108,24 @@ export class PendingWrite {
  * consensus 7.2; RATIS-2001: by term, too).
  */
 export class PendingWrites {
-  /**
-   * Values are wrapped in cells that are cleared on removal. Each table that a `Map` outgrows keeps
-   * its values and points to the next, so once one is promoted to the old generation, every write
-   * would survive young-generation collections.
-   */
-  readonly #byIndex = new Map<number, { write: PendingWrite | undefined }>();
+  readonly #byIndex = new InFlightMap<number, PendingWrite>();
 
   get size(): number {
     return this.#byIndex.size;
   }
 
   add(write: PendingWrite): void {
-    this.#byIndex.set(write.index, { write });
+    this.#byIndex.set(write.index, write);
   }
 
   /** The write at a position, without removing it. */
   get(term: number, index: number): PendingWrite | undefined {
-    const write = this.#byIndex.get(index)?.write;
+    const write = this.#byIndex.get(index);
     return write !== undefined && write.term === term ? write : undefined;
   }
 
   remove(write: PendingWrite): void {
-    const cell = this.#byIndex.get(write.index);
-    if (cell?.write !== write) return;
-    cell.write = undefined;
-    this.#byIndex.delete(write.index);
+    if (this.#byIndex.get(write.index) === write) this.#byIndex.delete(write.index);
   }
 
   /** Removes the writes from `index` on, whose entries are truncated. */
@@ -147,7 +140,7 @@ export class PendingWrites {
 
   /** Returns all writes in log order. */
   all(): PendingWrite[] {
-    return [...this.#byIndex.values()].flatMap(({ write }) => write ?? []);
+    return [...this.#byIndex.values()];
   }
 
   #take(isWanted: (write: PendingWrite) => boolean): PendingWrite[] {

@@ -1,5 +1,4 @@
-import { Semaphore } from 'kontiki/internal';
-import { InFlightMap } from '../../common/in-flight.js';
+import { InFlightMap, Semaphore } from 'kontiki/internal';
 import { loopSize } from '../../common/loop-size.js';
 import { numberKey, numberOfKey } from '../../db/keys.js';
 import type { Table, Transaction } from '../../db/types.js';

@@ -4,8 +4,8 @@
  */
 
 import type { TermIndex } from 'kontiki';
+import { InFlightMap } from 'kontiki/internal';
 import { readBuffer, unlessMissing } from '../../common/files.js';
-import { InFlightMap } from '../../common/in-flight.js';
 import { loopSize } from '../../common/loop-size.js';
 import { levelOf } from '../../db/levels.js';
 import type { Chunk } from '../../model/checksums.js';

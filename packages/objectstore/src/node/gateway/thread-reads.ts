@@ -1,5 +1,5 @@
 import type { Runtime } from 'kontiki';
-import { InFlightMap } from '../../common/in-flight.js';
+import { InFlightMap } from 'kontiki/internal';
 import { RecentlyUsed } from '../../common/recently-used.js';
 import type { Channel } from '../../rpc/channel.js';
 import type {

@@ -1,6 +1,5 @@
 import type { ClientStream } from 'kontiki';
-import type { ReplaceableChannel } from 'kontiki/internal';
-import { InFlightMap } from '../../common/in-flight.js';
+import { InFlightMap, type ReplaceableChannel } from 'kontiki/internal';
 import { fromErrorRecord, StoreError } from '../../model/errors.js';
 import { CONTROL_LIMITS } from '../transport.js';
 import {

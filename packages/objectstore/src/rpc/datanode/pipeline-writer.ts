@@ -6,8 +6,7 @@ import {
   StateMachineException,
   type Timer,
 } from 'kontiki';
-import { loanOf, type MessagePool, unlessAborted } from 'kontiki/internal';
-import { InFlightList } from '../../common/in-flight.js';
+import { InFlightList, loanOf, type MessagePool, unlessAborted } from 'kontiki/internal';
 import { StallWatch } from '../../common/stall-watch.js';
 import type { BlockId, BlockRef, Pipeline } from '../../model/blocks.js';
 import { type Chunk, digestOf, lengthOf, RunningChecksums } from '../../model/checksums.js';

@@ -1,6 +1,5 @@
 import type { ClientStream, StreamListener, TlsOptions, TransportLimits } from 'kontiki';
-import { isMisrouted, MessagePool, type ReplaceableChannel } from 'kontiki/internal';
-import { InFlightMap } from '../../common/in-flight.js';
+import { InFlightMap, isMisrouted, MessagePool, type ReplaceableChannel } from 'kontiki/internal';
 import { addAbortListener, removeAbortListener } from '../../common/signals.js';
 import { StallWatch } from '../../common/stall-watch.js';
 import { addressOf } from '../../model/address.js';

@@ -4,8 +4,9 @@
  * Nodes are compared with each other. So a caller whose own link is slow, or a cluster that is
  * evenly overloaded, has no slow node.
  */
+
 import type { Clock } from 'kontiki';
-import { InFlightList } from '../../common/in-flight.js';
+import { InFlightList } from 'kontiki/internal';
 
 /** A smaller transfer counts as this size, because most of its time is latency. */
 const MIN_WEIGHT_BYTES = 512 * 1024;
