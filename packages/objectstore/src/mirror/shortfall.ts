@@ -12,7 +12,7 @@ import type { Roster } from './roster.js';
  */
 export type Shortfall = 'growing' | 'moving' | 'full';
 
-/** A crash may have interrupted a change that a copy lacks, so its drive does not count as failed. */
+/** A copy lacks a change that a crash may have interrupted. Its drive does not count as failed. */
 export class InterruptedChange extends Error {}
 
 /** LevelDB has only the system's text for these. */

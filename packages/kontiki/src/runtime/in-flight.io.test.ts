@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { InFlightList, InFlightMap } from './in-flight.js';
+import { InFlightList, InFlightMap } from '../common/in-flight.js';
 
 test('a map keeps its values in the order of their keys, also while they are deleted', () => {
   const map = new InFlightMap<string, string[]>();
@@ -32,7 +32,7 @@ test('a list holds a value once for each time that it is added', () => {
 async function fullCollectionsWith(collection: string, begin: string): Promise<number> {
   const program = `
     import { GCProfiler } from 'node:v8';
-    import { InFlightList, InFlightMap } from '${new URL('./in-flight.js', import.meta.url).href}';
+    import { InFlightList, InFlightMap } from '${new URL('../common/in-flight.js', import.meta.url).href}';
     const all = new ${collection}();
     const begin = (n, body) => ${begin};
     const [ends, body] = [new Array(64), new Array(500).fill(1)];
