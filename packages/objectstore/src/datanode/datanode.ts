@@ -149,7 +149,7 @@ export class Datanode implements DatanodeRole {
     const shared = { environment, containers, connections, nodeId: node.id, onNews };
     const memory: LeaderMemory = { pendingBytes: 0 };
     const fetches = new Semaphore(MAX_FETCHES);
-    const isLocal = (request: RaftClientRequest): boolean => this.writes.hasSent(request);
+    const isLocal = (request: RaftClientRequest) => this.writes.hasSent(request);
     const pipelines = new Pipelines({ ...shared, memory, fetches, isLocal }, this.raft);
     const connect = (peer: NodeRef) => (peer.id === node.id ? this.reads : connections.to(peer));
     const shardWrites = new ShardWrites(environment, containers);

@@ -89,6 +89,8 @@ export interface DatanodeRequest {
   whole: WholeBlock | undefined;
   /** A write of a piece: the bytes of `chunk`. */
   data: Uint8Array | undefined;
+  /** Not on the wire: the CRC-32C of the bytes, if a gateway thread has computed it for a pack. */
+  dataCrc: number | undefined;
   /** A feature that the request uses and we do not support. */
   unsupported: string | undefined;
 }
@@ -119,6 +121,7 @@ export function createRequest(
     nodeId: '',
     whole: undefined,
     data: undefined,
+    dataCrc: undefined,
     unsupported: undefined,
   };
 }

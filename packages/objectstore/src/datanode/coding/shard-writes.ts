@@ -118,7 +118,7 @@ export class ShardWrites {
     request: DatanodeRequest,
     { chunk, data }: Pick<NewRecord, 'chunk' | 'data'>,
   ): Promise<void> {
-    const { localId } = request;
+    const { localId, dataCrc } = request;
     const piece = pieceOf(request);
     const trailer = this.#trailerOf(container, piece);
     if (data.length === 0 && trailer === undefined) {
@@ -129,7 +129,14 @@ export class ShardWrites {
     const entry = { term: 0, index: localId };
     let committed: Promise<void>;
     try {
-      const record = await container.packs.append({ localId, chunk, data, trailer, entry });
+      const record = await container.packs.append({
+        localId,
+        chunk,
+        data,
+        dataCrc,
+        trailer,
+        entry,
+      });
       const stored = data.length === 0 ? piece : indexed({ ...piece, record }, trailer);
       committed = this.#commit(container, request, stored, trailer !== undefined, record[0]);
     } finally {

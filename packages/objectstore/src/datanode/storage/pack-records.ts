@@ -27,13 +27,18 @@ export interface FoundRecord extends TermIndex {
   readonly isDoubtful: boolean;
 }
 
-export function headerOf(localId: number, data: Uint8Array, entry?: TermIndex): Buffer {
+export function headerOf(
+  localId: number,
+  data: Uint8Array,
+  entry?: TermIndex,
+  dataCrc = crc32c(data),
+): Buffer {
   const header = Buffer.allocUnsafe(RECORD_HEADER_BYTES);
   header.writeDoubleBE(localId, 0);
   header.writeDoubleBE(entry?.index ?? 0, 8);
   header.writeUInt32BE((entry?.term ?? 0) >>> 0, 16);
   header.writeUInt32BE(data.length, LENGTH_AT);
-  header.writeUInt32BE(crc32c(data), DATA_CRC_AT);
+  header.writeUInt32BE(dataCrc, DATA_CRC_AT);
   header.writeUInt32BE(crc32c(header.subarray(0, HEADER_CRC_AT)), HEADER_CRC_AT);
   return header;
 }

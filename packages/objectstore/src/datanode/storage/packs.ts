@@ -31,6 +31,8 @@ export interface NewRecord {
   readonly localId: number;
   readonly chunk: Chunk;
   readonly data: Uint8Array;
+  /** The CRC-32C of `data`, if it is known. */
+  readonly dataCrc?: number | undefined;
   /** A whole record, which follows this one. An empty piece has only that. */
   readonly trailer?: Uint8Array | undefined;
   readonly entry?: TermIndex;
@@ -207,9 +209,10 @@ export class Packs {
     const start = active.sizeBytes;
     const buffers: Uint8Array[] = [];
     const placed = batch.map(({ record }) => {
-      const { localId, entry, data, trailer } = record;
+      const { localId, entry, data, dataCrc, trailer } = record;
       const position: PackPosition = [active.pack, active.sizeBytes];
-      const parts = trailer && data.length === 0 ? [] : [headerOf(localId, data, entry), data];
+      const isOmitted = trailer !== undefined && data.length === 0;
+      const parts = isOmitted ? [] : [headerOf(localId, data, entry, dataCrc), data];
       if (trailer !== undefined) parts.push(trailer);
       for (const part of parts) active.sizeBytes += part.length;
       buffers.push(...parts);

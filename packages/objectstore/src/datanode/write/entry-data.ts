@@ -136,7 +136,7 @@ export class EntryData {
     request: DatanodeRequest,
     intact: Uint8Array | undefined,
   ): Promise<void> {
-    const { localId } = request;
+    const { localId, dataCrc } = request;
     const chunk = request.chunk as Chunk;
     const found = container.find(localId);
     if (found === 'deleted' || chunk.offset < (found?.length ?? 0)) return;
@@ -147,7 +147,8 @@ export class EntryData {
     this.#deps.environment.metrics.written.increment(chunk.length);
     if (request.command === Command.PutSmallFile) {
       data ??= await this.#fetcher(container, entry, localId)(chunk);
-      if (data !== undefined) await container.packs.append({ localId, chunk, data, entry });
+      if (data !== undefined)
+        await container.packs.append({ localId, chunk, data, dataCrc, entry });
     } else if (data !== undefined) {
       const block = container.openBlock(localId);
       await block.write(chunk, data);

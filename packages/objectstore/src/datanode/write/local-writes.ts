@@ -7,12 +7,15 @@ import {
   ReplicationLevel,
   type RequestType,
 } from 'kontiki';
+import type { DatanodeRequest } from '../../proto/datanode-types.js';
 import type { LocalStream, WriteTarget } from '../../rpc/datanode/write-target.js';
 import type { Environment } from '../environment.js';
 import type { ContainerSet } from '../storage/container-set.js';
 import { type BlockSink, openBlockStream } from './block-stream.js';
 
 const WRITE: RequestType = { kind: 'write', replication: ReplicationLevel.MAJORITY };
+
+export type LocalRequest = RaftClientRequest & Pick<DatanodeRequest, 'dataCrc'>;
 
 export interface LocalWritesDependencies {
   readonly environment: Environment;
@@ -40,17 +43,21 @@ export class LocalWrites implements WriteTarget {
   }
 
   /** A request from a socket never has this very object, even if its id has the same bytes. */
-  hasSent({ clientId }: RaftClientRequest): boolean {
-    return clientId === this.#clientId;
+  hasSent(request: RaftClientRequest): request is LocalRequest {
+    return request.clientId === this.#clientId;
   }
 
   async leaderOf(groupId: RaftGroupId): Promise<string | undefined> {
     return this.#server.findDivision(groupId)?.leaderId;
   }
 
-  submit(groupId: RaftGroupId, message: Uint8Array): Promise<RaftClientReply> | undefined {
+  submit(
+    groupId: RaftGroupId,
+    message: Uint8Array,
+    dataCrc?: number,
+  ): Promise<RaftClientReply> | undefined {
     if (this.#server.findDivision(groupId)?.isLeaderReady !== true) return undefined;
-    return this.#server.submit({
+    const request: LocalRequest = {
       clientId: this.#clientId,
       serverId: this.#server.id,
       groupId,
@@ -63,7 +70,9 @@ export class LocalWrites implements WriteTarget {
       slidingWindowEntry: undefined,
       routingTable: undefined,
       spanContext: undefined,
-    });
+      dataCrc,
+    };
+    return this.#server.submit(request);
   }
 
   openStream(groupId: RaftGroupId, header: Uint8Array): Promise<LocalStream> | undefined {

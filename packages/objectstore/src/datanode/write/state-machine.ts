@@ -38,6 +38,7 @@ import {
 import { Applier, type ApplierDependencies } from './apply.js';
 import { openBlockStream, parseStreamHeader } from './block-stream.js';
 import { COMMIT_MARKER, EntryData, type EntryDataDependencies } from './entry-data.js';
+import type { LocalRequest } from './local-writes.js';
 
 /** What the pipelines of one datanode hold as leaders. */
 export interface LeaderMemory {
@@ -51,7 +52,7 @@ export interface PipelineMachineDependencies
   readonly nodeId: string;
   readonly memory: LeaderMemory;
   /** Whether a writer in this process has sent the request. */
-  isLocal(request: RaftClientRequest): boolean;
+  isLocal(request: RaftClientRequest): request is LocalRequest;
   /** The pipeline's report has changed. */
   onNews(): void;
 }
@@ -176,6 +177,7 @@ export class PipelineMachine extends BaseStateMachine {
           return this.#verify(request, data);
         // The writer has just computed the checksums from these bytes (spec: O-37a).
         checkMatch(request, data.length === request.chunk?.length);
+        request.dataCrc = clientRequest.dataCrc;
         return undefined;
       }
       const container = writableContainer(containers, this.#id, request);

@@ -37,8 +37,9 @@ export class DatanodeHost {
       return { attached };
     },
     noteRead: ({ bytes }) => this.#current()?.reads.noteRead(bytes),
-    writePieces: async ({ attached, ends }) => {
+    writePieces: async ({ attached, ends, dataCrcs }) => {
       const pieces = ends.map((end, n) => decodeRequest(attached.subarray(ends[n - 1] ?? 0, end)));
+      for (const [n, piece] of pieces.entries()) piece.dataCrc = dataCrcs[n];
       const failures = await this.#datanode().reads.writePieces(pieces);
       return { failures: failures.map((failure) => (failure ? toErrorRecord(failure) : null)) };
     },
@@ -47,7 +48,8 @@ export class DatanodeHost {
     }),
     submit: async (frame) => {
       const loan = borrow(frame, this.#giveBack);
-      const reply = await this.#datanode().writes.submit(this.#idOf(frame.group), frame.attached);
+      const { group, attached, dataCrc } = frame;
+      const reply = await this.#datanode().writes.submit(this.#idOf(group), attached, dataCrc);
       loan?.release();
       if (reply === undefined) return undefined;
       // The writer repeats the request through its Raft client, which gets the exception itself.

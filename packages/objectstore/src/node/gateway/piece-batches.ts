@@ -6,6 +6,7 @@
 import type { Runtime } from 'kontiki';
 import { loanOf, MessagePool } from 'kontiki/internal';
 import { loopSize } from '../../common/loop-size.js';
+import { crc32c } from '../../model/crc.js';
 import { type ErrorRecord, fromErrorRecord, StoreError } from '../../model/errors.js';
 import { encodeRequest } from '../../proto/datanode-request.js';
 import type { DatanodeRequest } from '../../proto/datanode-types.js';
@@ -17,6 +18,7 @@ const MAX_BATCH_PIECES = loopSize(128, 2);
 const FULL_BATCH_BYTES = 2 * 1024 * 1024;
 /** Buffers have few sizes, so that batches of different lengths share them. */
 const MIN_BUFFER_BYTES = 64 * 1024;
+const NO_BYTES = new Uint8Array(0);
 
 export interface PieceBatchesOptions {
   readonly channel: Pick<Channel<unknown, Pick<DatanodeApi, 'writePieces'>>, 'call' | 'flush'>;
@@ -53,12 +55,11 @@ export class PieceBatches {
   /** Resolves when the piece is durable. Its bytes are in use until the promise settles. */
   write(request: DatanodeRequest): Promise<void> {
     return new Promise((resolve, reject) => {
-      const { containerId, data } = request;
+      const { containerId, data = NO_BYTES } = request;
       const batch = this.#waiting.get(containerId) ?? { parts: [], ends: [], writers: [] };
       const head = encodeRequest(request);
-      const end = (batch.ends.at(-1) ?? 0) + head.length + (data?.length ?? 0);
-      batch.parts.push(head);
-      if (data !== undefined) batch.parts.push(data);
+      const end = (batch.ends.at(-1) ?? 0) + head.length + data.length;
+      batch.parts.push(head, data);
       batch.writers.push({ resolve, reject });
       if (batch.ends.push(end) < MAX_BATCH_PIECES && end < FULL_BATCH_BYTES) {
         this.#waiting.set(containerId, batch);
@@ -84,12 +85,13 @@ export class PieceBatches {
   #send({ parts, ends, writers }: Batch): void {
     const { channel, runtime, timeoutMs } = this.#options;
     const attached = this.#join(parts, ends.at(-1) ?? 0);
+    const dataCrcs = ends.map((_, n) => crc32c(parts[2 * n + 1] as Uint8Array));
     const failAll = (error: unknown): void => {
       timer.cancel();
       for (const { reject } of writers) reject(error);
     };
     const timer = runtime.timers.schedule(timeoutMs, () => failAll(notStoredInTime(timeoutMs)));
-    channel.call('writePieces', { attached, ends }).then(({ failures }) => {
+    channel.call('writePieces', { attached, ends, dataCrcs }).then(({ failures }) => {
       timer.cancel();
       // After a failure a write may still read the buffer, which is then left to the collector.
       if (failures.every((failure) => failure === null)) loanOf(attached)?.release();

@@ -91,13 +91,18 @@ export interface DatanodeApi {
   place(args: BlockRange): BlockPlace | undefined;
   read(args: BlockRange): Bytes;
   noteRead(args: { readonly bytes: number }): void;
-  /** WriteChunks that end at these offsets, each with all of a piece that goes into a pack. */
-  writePieces(args: Bytes & { readonly ends: readonly number[] }): {
+  /**
+   * WriteChunks that end at these offsets, each with all of a piece that goes into a pack. The
+   * thread computes each `dataCrc`, so that the main thread reads none of those bytes.
+   */
+  writePieces(
+    args: Bytes & { readonly ends: readonly number[]; readonly dataCrcs: readonly number[] },
+  ): {
     readonly failures: readonly (ErrorRecord | null)[];
   };
   /** The reply of the pipeline's leader. Undefined unless this node leads it. */
   submit(
-    args: Frame & { readonly group: string },
+    args: Frame & { readonly group: string; readonly dataCrc: number },
   ): (Bytes & { readonly logIndex: number; readonly commitIndexes: readonly number[] }) | undefined;
   leaderOf(args: { readonly group: string }): { readonly id: string | undefined };
   openStream(args: Bytes & { readonly group: string }): OpenDraft;

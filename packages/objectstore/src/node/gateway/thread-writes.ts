@@ -2,7 +2,9 @@
 import type { RaftGroupId, Runtime, Timer } from 'kontiki';
 import { unlessAborted } from 'kontiki/internal';
 import { within } from '../../common/time.js';
+import { crc32c } from '../../model/crc.js';
 import { StoreError } from '../../model/errors.js';
+import { splitFrame } from '../../proto/datanode-request.js';
 import { type DatanodeRequest, type DatanodeResponse, Result } from '../../proto/datanode-types.js';
 import { isPackedPiece } from '../../rpc/datanode/packed-pieces.js';
 import type { LocalReply, LocalStream, WriteTarget } from '../../rpc/datanode/write-target.js';
@@ -48,7 +50,8 @@ export class ThreadWrites implements WriteTarget {
   submit({ uuid: group }: RaftGroupId, message: Uint8Array): Promise<LocalReply> | undefined {
     if (this.#followed.has(group)) return undefined;
     const { channel, runtime, frames } = this.#options;
-    return channel.call('submit', { group, ...frames.frameOf(message) }).then((reply) => {
+    const dataCrc = crc32c(splitFrame(message).data);
+    return channel.call('submit', { group, dataCrc, ...frames.frameOf(message) }).then((reply) => {
       if (reply === undefined) {
         this.#followed.add(group);
         runtime.timers.schedule(FOLLOWER_MS, () => this.#followed.delete(group), true);

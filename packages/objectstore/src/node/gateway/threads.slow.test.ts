@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { randomBytes, randomInt } from 'node:crypto';
 import { once } from 'node:events';
-import { readdir } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { describe, it } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { connect } from 'node:tls';
 import { Worker } from 'node:worker_threads';
+import { crc32c } from '@node-rs/crc32';
 import { canShareSockets } from 'kontiki/internal';
 import { createCertificateAuthority } from 'kontiki/testing';
 import { overwriteReturnedBuffers } from '../../rpc/loans.test-support.js';
@@ -130,6 +131,24 @@ describe('gateway threads', { skip: !hasThreads }, () => {
       await Promise.all([...SIZES, SOURCE.length].map(roundTrip));
       assert.equal(await store.metric('threads'), 1);
       assert.ok(returned.count > 5, `${returned.count} buffers were reused`);
+    });
+
+    it(`compute the checksums by which a startup finds ${what} in packs`, async () => {
+      await using store = await startThreadedNode({ ...options, settings: { minThreads: 1 } });
+      const put = (size: number) =>
+        store.client.put(`/bucket/${size}`, SOURCE.subarray(-size), UNSIGNED);
+      await Promise.all([20_000, 40_000, 100_000, 200_000].map(put));
+      let storedBytes = 0;
+      for (const name of await readdir(store.root, { recursive: true })) {
+        if (!name.endsWith('.pack')) continue;
+        for (let rest = await readFile(`${store.root}/${name}`); rest.length > 0; ) {
+          const data = rest.subarray(32, 32 + rest.readUInt32BE(20));
+          assert.equal(rest.readUInt32BE(24), crc32c(data), name);
+          storedBytes += data.length;
+          rest = rest.subarray(32 + data.length);
+        }
+      }
+      assert.ok(storedBytes >= 360_000, `${storedBytes}`);
     });
   }
 

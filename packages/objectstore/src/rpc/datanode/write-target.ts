@@ -24,8 +24,12 @@ export interface WriteTarget {
   readonly nodeId: string;
   /** The pipeline's leader, as far as its member of that pipeline knows. */
   leaderOf(groupId: RaftGroupId): Promise<string | undefined>;
-  /** Undefined, or a rejection, unless it leads the pipeline. */
-  submit(groupId: RaftGroupId, message: Uint8Array): Promise<LocalReply> | undefined;
+  /** Undefined, or a rejection, unless it leads the pipeline. See `DatanodeRequest.dataCrc`. */
+  submit(
+    groupId: RaftGroupId,
+    message: Uint8Array,
+    dataCrc?: number,
+  ): Promise<LocalReply> | undefined;
   /** Undefined unless it runs a member of the pipeline. `header` is a StreamInit. */
   openStream(groupId: RaftGroupId, header: Uint8Array): Promise<LocalStream> | undefined;
 }
