@@ -10,6 +10,7 @@ import type { NodeDirectory } from '../startup/node-file.js';
 import type { NodeRecord } from '../startup/node-record.js';
 import { examineIndex } from './condition.js';
 import { Leftovers } from './leftovers.js';
+import { afterMoves } from './moves.js';
 import type { RestoreRequest } from './restore-plan.js';
 import { salvage } from './salvage.js';
 import {
@@ -98,6 +99,8 @@ export async function findRemains(search: Search): Promise<Remains> {
   const formers = [node.cluster, ...(backup ? [backup.cluster] : [])];
   const addresses = [
     ...formers.flatMap(({ om, scm }) => [...om, ...scm]),
+    // A node that was killed during a move may list its members only by their old addresses.
+    ...(record ? afterMoves(record, [...cluster.om, ...cluster.scm]) : []),
     ...(record?.succession?.addresses ?? []),
     ...(record?.claim?.clusterId === node.cluster.id ? record.claim.members : []),
     ...seeds.map((text) => formatAddress(parseAddress(text))),

@@ -24,6 +24,7 @@ import { type NodeRecord, removedFrom, stateOf, UNSTARTED } from '../startup/nod
 import { rejoinedRecord } from '../startup/rejoin.js';
 import { isIntact, judgeDamage } from '../startup/start-plan.js';
 import { examineMember, type MemberCondition } from './condition.js';
+import { afterMoves } from './moves.js';
 import { type ReadableLog, reachOf } from './readable-log.js';
 import { findRemains, noBackup, type Remains } from './remains.js';
 import {
@@ -406,12 +407,10 @@ function restoredRecord(
   return diskOwnerId === node.id ? record : { ...record, diskOwnerId };
 }
 
-function otherMembers(
-  { address, claim }: NodeRecord,
-  { id, om, scm }: ClusterDescription,
-): string[] {
-  const members = new Set([...om, ...scm, ...(claim?.clusterId === id ? claim.members : [])]);
-  return [...members].filter((member) => member !== address);
+function otherMembers(record: NodeRecord, { id, om, scm }: ClusterDescription): string[] {
+  const { address, claim } = record;
+  const members = [...om, ...scm, ...(claim?.clusterId === id ? claim.members : [])];
+  return afterMoves(record, members).filter((member) => member !== address);
 }
 
 function survivorAmong(nodes: readonly Member[], { id }: ClusterDescription): Member | undefined {

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { readdir, rm, stat } from 'node:fs/promises';
+import { readdir, readFile, rm, stat } from 'node:fs/promises';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -124,6 +124,22 @@ test('a cluster moves, loses its majority, and is recovered from one member', as
   await book.on(0, 0, 'unfreeze');
   assert.match(await book.on(0, 0, 'fsck', '--repair', '--yes'), /node2.om\.former-1/);
   await book.verify(2);
+});
+
+test('a node that was killed during a move finds the others at their new addresses', async () => {
+  await using book = await runbook(3);
+  await book.startAll();
+  const moved = (await Promise.all([0, 1, 2].map(book.move))).join();
+  const args = [...book.peers(), '--moved', moved];
+  const [killed, ...others] = book.nodes;
+  const start = assert.rejects(killed!.start(args));
+  const record = () => readFile(join(killed!.directory, 'node.json'), 'utf8');
+  await eventually('the move is stored', async () => (await record()).includes('moves'), WAIT_MS);
+  await killed!.kill();
+  await start;
+  await Promise.all(others.map((node) => node.start(args)));
+  assert.match(await book.offline(0, 1, 'recover', '--yes'), /the cluster is running/);
+  await killed!.start(args);
 });
 
 test('a command that waits for the store ends when it is interrupted', async (t) => {
