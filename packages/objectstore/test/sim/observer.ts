@@ -49,7 +49,12 @@ export interface Observer {
     answered: (index: number) => void,
   ): void;
   /** A datanode sends a reply on its read port. */
-  onServed?(machine: Machine, request: DatanodeRequest, response: DatanodeResponse): void;
+  onServed?(
+    machine: Machine,
+    request: DatanodeRequest,
+    response: DatanodeResponse,
+    askedMs: number,
+  ): void;
   /** A webhook has confirmed an event to the OM. */
   onDelivery?(body: string): void;
   /** A member is about to apply a command. The function that it returns gets the outcome. */

@@ -175,7 +175,11 @@ export function identities(run: Run): Observer {
       run.fail(NAME, `${machine.host} stores its id before the fsync of its directory's name`);
     },
     onReady(machine) {
-      const [volume, path] = machine.locate(`${machine.metadata}/node.json`);
+      const [mounted, name] = machine.locate(`${machine.metadata}/node.json`);
+      // The drive of that copy may have been pulled a moment ago.
+      const [place] = mounted === machine.root && mounted.isHarmed ? currentPlaces(machine) : [];
+      const isPulled = place !== undefined && !mounted.tree.find(name);
+      const [volume, path] = isPulled ? [place.volume, `${place.path}/node.json`] : [mounted, name];
       const file = volume.tree.findDurable(path);
       const text = file instanceof SimInode ? Buffer.from(file.durable).toString() : '';
       if (

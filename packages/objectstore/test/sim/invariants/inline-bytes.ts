@@ -65,6 +65,7 @@ export function inlineBytes(run: Run): Observer {
 
 /** Once all keys are deleted: a node whose OM still has bytes of one. */
 export function leftInlineBytes({ nodes }: Run): string | undefined {
-  const holder = nodes.find((one) => one.isMember && durableRow(one, ['om', INLINE_TOTAL], ''));
+  const members = nodes.filter(({ isMember, isLeftOut }) => isMember && !isLeftOut);
+  const holder = members.find((one) => durableRow(one, ['om', INLINE_TOTAL], ''));
   return holder && `the OM of ${holder.host} still has inline bytes`;
 }

@@ -16,9 +16,12 @@ export function listeners(run: Run): Observer {
       if (event?.code === 'role-changed' && (event.nodeRole === 'om' || event.nodeRole === 'scm')) {
         if (event.role === 'LISTENER') machine.listensIn.add(event.nodeRole);
         if (event.role === 'CANDIDATE') machine.listensIn.delete(event.nodeRole);
+        if (event.role === 'LEADER' && event.nodeRole === 'om') machine.isLeftOut = false;
       } else if (event?.code === 'voters-changed') {
-        for (const { address, listensIn } of run.nodes) {
-          if (event.voters.includes(address)) listensIn.delete(event.service);
+        for (const one of run.machines) {
+          const isVoter = event.voters.includes(one.address);
+          if (isVoter && run.nodes.includes(one)) one.listensIn.delete(event.service);
+          if (event.service === 'om') one.isLeftOut = !isVoter;
         }
       }
     },

@@ -43,35 +43,45 @@ interface Knowledge {
   readonly reported: Set<number>;
   /** By container: how many heartbeats have been answered since it met an unreported corruption. */
   readonly unreported: Map<number, number>;
+  /** By container: when a repair has last cleared its mark. */
+  readonly repairedMs: Map<number, number>;
 }
 
 /** A corrupt or missing block that a datanode has met in a read is in its next report. */
 export function reportedCorruption(run: Run): Observer {
   const known = new WeakMap<object, Knowledge>();
   const knowledgeOf = ({ process }: Machine): Knowledge => {
-    const knowledge = known.get(process ?? run) ?? { reported: new Set(), unreported: new Map() };
+    const knowledge = known.get(process ?? run) ?? {
+      reported: new Set(),
+      unreported: new Map(),
+      repairedMs: new Map(),
+    };
     known.set(process ?? run, knowledge);
     return knowledge;
   };
   const rowOf = (machine: Machine, key: string) =>
     durableRow(machine, ['datanode', CONTAINERS], key);
   return {
-    onServed(machine, { containerId }, { result, page }) {
+    onServed(machine, { containerId }, { result, page }, askedMs) {
       const isMet =
         result === Result.CHECKSUM_MISMATCH ||
         page?.blocks.some(({ corruption }) => corruption !== undefined);
       // A block with a repeated id is refused in the same way, and so is one that is decoded.
       if (!isMet || run.tolerance.isInDoubt(containerId)) return;
       const { state = 'deleted' } = rowOf(machine, numberKey(containerId)) ?? {};
-      const { reported, unreported } = knowledgeOf(machine);
+      const { reported, unreported, repairedMs } = knowledgeOf(machine);
       if (state === 'deleted' || state === 'copying' || reported.has(containerId)) return;
+      // A long list may name a block that was marked and repaired while the list was read.
+      if ((repairedMs.get(containerId) ?? -1) >= askedMs) return;
       run.reach('corruption met in a read');
       unreported.set(containerId, unreported.get(containerId) ?? 0);
     },
     onBatch(machine, database, batch) {
       for (const [key, row] of database === 'datanode' ? changesOf(batch, CONTAINERS) : []) {
         const isRepaired = rowOf(machine, key)?.isCorrupt === true && row?.isCorrupt !== true;
-        if (isRepaired) knowledgeOf(machine).unreported.delete(numberOfKey(key));
+        if (!isRepaired) continue;
+        knowledgeOf(machine).unreported.delete(numberOfKey(key));
+        knowledgeOf(machine).repairedMs.set(numberOfKey(key), run.nowMs);
       }
     },
     onCall(from, { method, args }, reply) {

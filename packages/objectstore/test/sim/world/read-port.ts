@@ -19,17 +19,17 @@ function withFlippedBit(data: Uint8Array): Uint8Array {
 function watched(run: Run, machine: Machine, handler: Handler): Handler {
   return (stream) => {
     /** By trace id. A stream with only one request has the empty one. */
-    const requests = new Map<string, DatanodeRequest>();
+    const requests = new Map<string, [request: DatanodeRequest, askedMs: number]>();
     const [peer] = stream.peer.remoteAddress.split(':');
     const isToClient = run.machines.every(({ host }) => host !== peer);
     const send = stream.send.bind(stream);
     stream.send = (message) => {
       const parts = message instanceof Uint8Array ? [message] : [...message];
       const response = decodeResponse(Buffer.concat(parts));
-      const request = requests.get(response.traceId ?? '');
+      const [request, askedMs = 0] = requests.get(response.traceId ?? '') ?? [];
       if (request === undefined) throw new Error(`${machine.host} answers no request`);
       if (request.traceId !== '') requests.delete(request.traceId);
-      run.emit((observer) => observer.onServed?.(machine, request, response));
+      run.emit((observer) => observer.onServed?.(machine, request, response, askedMs));
       const [head, data] = parts;
       if (!isToClient || !machine.corruptsReplies || !head || !data?.length) return send(message);
       run.reach('read corrupted in transit');
@@ -39,7 +39,7 @@ function watched(run: Run, machine: Machine, handler: Handler): Handler {
     const onMessage = listener.onMessage.bind(listener);
     listener.onMessage = (message) => {
       const request = decodeRequest(message);
-      requests.set(request.traceId, request);
+      requests.set(request.traceId, [request, run.nowMs]);
       onMessage(message);
     };
     return listener;
