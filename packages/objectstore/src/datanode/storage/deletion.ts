@@ -134,7 +134,10 @@ export async function compact(
   for (const pack of due) {
     const key = keyOf(container.id, pack);
     const { sizeBytes } = await fs.stat(packs.pathOf(pack));
-    if (((await index.load(PACKS, key))?.[0] ?? 0) > sizeBytes * liveRatio) continue;
+    const loaded = await index.load(PACKS, key);
+    // The pack's last record may have got its row during that load.
+    const [liveBytes = 0] = index.peek(PACKS, key)?.row ?? loaded ?? [];
+    if (liveBytes > sizeBytes * liveRatio) continue;
     if (!packs.retire(pack)) {
       isComplete = false;
       continue;

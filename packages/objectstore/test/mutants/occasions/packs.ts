@@ -2,7 +2,7 @@
 import { BUSY, type Occasion, ONE, THREE, thrice } from './occasion.js';
 
 export const PACK_OCCASIONS: readonly Occasion[] = [
-  { title: /^sync .*database\.ts.* #commit:|compact: \(\(await index/, faults: [], shape: ONE },
+  { title: /^sync .*database\.ts.* #commit:|compact: liveBytes/, faults: [], shape: ONE },
   {
     title: /^rule .* checksum thread/,
     faults: thrice('gateway thread hangs'),

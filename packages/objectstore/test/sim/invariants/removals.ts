@@ -20,7 +20,7 @@ import {
 } from '../workload/copies.js';
 import type { Block } from '../workload/ledger.js';
 import { isFullyCoded, isRecoverable } from '../workload/pieces.js';
-import type { Machine } from '../world/machine.js';
+import { HOME, type Machine } from '../world/machine.js';
 import { changesOf, durableRow } from './index-rows.js';
 
 type MoveReply = ReturnType<OmCommands['commitInline']>;
@@ -118,10 +118,14 @@ export function deletions(run: Run): Observer {
   };
 }
 
+/** Before its directory is mounted, a machine without disks runs another node, with other files. */
+const nodeOn = (machine: Machine): object =>
+  machine.flags.disks === undefined && !machine.mounts.has(HOME) ? machine.root : machine;
+
 /** Tells the blocks of a machine's replicas from other bytes that it has. */
 function replicaWatch() {
   /** The blocks that each machine's index has had since it was last restored. */
-  const indexed = new Map<Machine, Set<string>>();
+  const indexed = new Map<object, Set<string>>();
   /** Those of its former indexes, for each file that existed in their time. */
   const formerlyIndexed = new WeakMap<SimInode, ReadonlySet<string>[]>();
   /** The keys that each unfinished copy has added to `indexed`. Such a copy is no replica yet. */
@@ -132,14 +136,15 @@ function replicaWatch() {
     const { process, keys = [] } = latest.get(machine) ?? {};
     if (process === machine.process) return;
     const { rows } = machine.databases.get('datanode') ?? {};
-    for (const key of keys) if (rows && !recordOf(rows, key)) indexed.get(machine)?.delete(key);
+    for (const key of keys)
+      if (rows && !recordOf(rows, key)) indexed.get(nodeOn(machine))?.delete(key);
     latest.delete(machine);
   };
   const isIndexed = ({ machine, file }: Removal, containerId: number, block: Block): boolean => {
     forgetLostBatch(machine);
     if (unfinished.has(`${machine.host} ${containerId}`)) return false;
     const key = keyOf(containerId, block.localId);
-    const indexes = [indexed.get(machine), ...(formerlyIndexed.get(file) ?? [])];
+    const indexes = [indexed.get(nodeOn(machine)), ...(formerlyIndexed.get(file) ?? [])];
     if (indexes.some((keys) => keys?.has(BLOCKS.prefix + key))) return true;
     return durableRow(machine, ['datanode', BLOCKS], key) !== undefined;
   };
@@ -159,7 +164,7 @@ function replicaWatch() {
     },
     onBatch(machine, database, batch) {
       if (database !== 'datanode') return;
-      const keys = indexed.get(machine) ?? new Set();
+      const keys = indexed.get(nodeOn(machine)) ?? new Set();
       const abandoned: string[] = [];
       for (const [key, row] of changesOf(batch, CONTAINERS)) {
         const name = `${machine.host} ${numberOfKey(key)}`;
@@ -170,7 +175,7 @@ function replicaWatch() {
         if ((isDropped ? before : row)?.state === 'copying') unfinished.set(name, copied);
         else if (!isDropped) unfinished.delete(name);
       }
-      indexed.set(machine, keys);
+      indexed.set(nodeOn(machine), keys);
       forgetLostBatch(machine);
       const isNew = (key: string): boolean => key.startsWith(BLOCKS.prefix) && !keys.has(key);
       const added = [...batch.keys()].filter(isNew);
