@@ -7,7 +7,7 @@ async function removedBy(hasRow: boolean, duringFlush: (state: State) => void) {
   const state: State = { row: hasRow ? [1, 1, 1] : undefined, disk: {} };
   const removed: string[] = [];
   const environment = {
-    index: { load: () => state.row, flush: async () => duringFlush(state) },
+    index: { load: () => state.row, peek: () => undefined, flush: async () => duringFlush(state) },
     fs: {
       stat: async () => ({ sizeBytes: 100 }),
     },
@@ -35,6 +35,18 @@ test('a pack stays if its blocks change, or its disk fails, during the flush', a
   deepEqual(await removedBy(true, (state) => Object.assign(state, { row: undefined })), []);
   deepEqual(await removedBy(false, (state) => Object.assign(state, { row: [1, 1, 1] })), []);
   deepEqual(await removedBy(false, (state) => Object.assign(state, { disk: undefined })), []);
+});
+
+test('a pack stays in use if its only record gets its row while that row is loaded', async () => {
+  const retired: number[] = [];
+  const environment = {
+    index: { load: async () => undefined, peek: () => ({ row: [100, 1, 1] }) },
+    fs: { stat: async () => ({ sizeBytes: 100 }) },
+  };
+  const retire = (pack: number) => void retired.push(pack);
+  const container = { id: 1, row: {}, packs: { list: () => [1], pathOf: () => '1.pack', retire } };
+  await compact(environment as never, {} as never, container as never);
+  deepEqual(retired, []);
 });
 
 test('the former file of a block stays if its new pack may be bad', async () => {
