@@ -9,15 +9,17 @@ import type { CoreState } from './state.js';
  * They were never acknowledged, so this is as safe as a restart, which would lose them too. Keeping
  * them would refuse the vote to every member with a shorter log, for ever.
  *
- * A follower keeps them while it hears a leader, or knows that they are committed: the data exists
- * then. Returns whether the log is truncated.
+ * A follower keeps them while it hears the leader of their term, or knows that they are committed:
+ * the data exists then. A later leader may lack them, and its own entries would wait behind them.
+ * Returns whether the log is truncated.
  */
 export function dropUnflushed(s: CoreState, first: TermIndex): boolean {
   const { index } = first;
   if (index <= Math.max(s.flushIndex, s.provenCommit) || !s.log.contains(first)) return false;
+  const isLeaderHeard = s.nowMs - s.leaderHeardMs < s.config.rpcTimeoutMaxMs;
   if (s.role === RaftPeerRole.LEADER) s.roles.stepToFollower(s.term, { reason: 'LOG_STALLED' });
   else if (s.role === RaftPeerRole.CANDIDATE) s.roles.stepToFollower(s.term);
-  else if (s.nowMs - s.leaderHeardMs < s.config.rpcTimeoutMaxMs) return false;
+  else if (first.term === s.term && isLeaderHeard) return false;
   failAppends(s, { kind: 'notRunning' });
   if (truncate(s, index)) s.roles.configurationChanged();
   return true;

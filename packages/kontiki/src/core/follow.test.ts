@@ -116,6 +116,31 @@ test('I-12: a heartbeat after waiting entries proves nothing about those they re
   assert.equal(follower.engine.commitIndex, 5);
 });
 
+test('a waiting batch does not enter the log while a snapshot is installed', () => {
+  const follower = new Follower({ composeEnabled: true });
+  follower.append(writes(1, 0, 5));
+  follower.append(writes(1, 6, 7), { previous: { term: 1, index: 5 }, leaderCommit: 7 });
+  follower.engine.setInstalling(true);
+  follower.settle();
+  assert.equal(follower.engine.lastIndex, 5);
+  assert.equal(follower.outstanding, 0);
+});
+
+test('an entry whose data cannot be fetched stays only for the leader of its own term', () => {
+  for (const [leaderTerm, lastIndex] of [
+    [1, 1],
+    [2, 0],
+  ] as const) {
+    const follower = new Follower({ composeEnabled: true });
+    follower.append(writes(1, 0, 0));
+    follower.settle();
+    follower.append(writes(1, 1, 1));
+    follower.append([], { leaderTerm, previous: undefined });
+    follower.engine.dropUnflushed({ term: 1, index: 1 }, follower.nowMs);
+    assert.equal(follower.engine.lastIndex, lastIndex);
+  }
+});
+
 test('H-23: resent entries leave later configurations in force', () => {
   const follower = new Follower();
   follower.append([...writes(1, 0, 1), confEntry(1, 2, 'n1,n2,n3,n4'), ...writes(1, 3, 4)]);

@@ -170,9 +170,9 @@ function store(
   const first = entries[0] as EntryHeader;
   const last = entries[entries.length - 1] as EntryHeader;
   const hasGap = lacksPreviousEntry(s, request);
-  if (request.leaderTerm < s.term || first.index > s.log.nextIndex || hasGap) {
+  if (request.leaderTerm < s.term || first.index > s.log.nextIndex || hasGap || s.installing) {
     // A queued batch whose leader was replaced meanwhile must not be acknowledged, and neither must
-    // the batches that follow it.
+    // the batches that follow it. Nor may one reach a state machine that is paused for a snapshot.
     const stale = request.leaderTerm < s.term;
     const result = stale ? AppendResult.NOT_LEADER : AppendResult.INCONSISTENCY;
     const nextIndex = hasGap ? Math.min(s.nextIndex, first.index - 1) : s.nextIndex;

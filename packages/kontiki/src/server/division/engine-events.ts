@@ -57,7 +57,7 @@ export class EngineEvents implements CommandEvents {
       const generation = this.#isClosing ? undefined : engine.dropUnflushed(entry, nowMs());
       if (generation === undefined) return;
       const text = `drops the unacknowledged entries from ${entry.index} on`;
-      logger.log('warn', `${text}: their data stream cannot be fetched, and no leader has it`);
+      logger.log('warn', `${text}: their data stream cannot be fetched, and their leader is gone`);
       this.truncated(entry.index);
       log.truncate(entry.index, generation);
       this.generationChanged(generation);

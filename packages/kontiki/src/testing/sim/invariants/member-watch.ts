@@ -206,6 +206,7 @@ export class MemberWatch {
   #lookAtLog(life: DivisionInspection, division: Division): void {
     const { log, engine } = life;
     const { flushIndex } = engine;
+    const wasDurable = this.durable?.index ?? -1;
     if (this.durable?.index !== flushIndex) {
       const term = engine.termAt(flushIndex);
       this.durable = term === undefined ? undefined : { term, index: flushIndex };
@@ -215,7 +216,7 @@ export class MemberWatch {
     const { lastIndex } = log;
     const last = this.#last;
     if (last?.index !== lastIndex || log.termAt(lastIndex) !== last.term) {
-      this.#lookAtEntries(life);
+      this.#lookAtEntries(life, wasDurable);
       this.#lookAtLimits(life, division);
     }
   }
@@ -229,7 +230,7 @@ export class MemberWatch {
   }
 
   /** Spec: I-4, I-5. */
-  #lookAtEntries({ log, engine }: DivisionInspection): void {
+  #lookAtEntries({ log, engine }: DivisionInspection, wasDurable: number): void {
     const { lastIndex, startIndex } = log;
     const last = this.#last;
     let from = Math.max(startIndex, (last?.index ?? -1) + 1);
@@ -237,7 +238,9 @@ export class MemberWatch {
       last !== undefined && last.index >= startIndex && log.termAt(last.index) !== last.term;
     if (isCut) {
       this.#group.reached('conflict truncated');
-      check(this.leaderTerm !== engine.currentTerm, 'I-4', () => {
+      // A leader that cannot fetch a data stream steps down, and then drops what is not durable.
+      const hasGivenUp = engine.role !== RaftPeerRole.LEADER && lastIndex >= wasDurable;
+      check(this.leaderTerm !== engine.currentTerm || hasGivenUp, 'I-4', () => {
         return (
           `${this.member.id} truncates its log at ${last.index} as leader of term ` +
           `${this.leaderTerm}`
