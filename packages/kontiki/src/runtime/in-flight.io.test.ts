@@ -30,9 +30,10 @@ test('a list holds a value once for each time that it is added', () => {
 
 /** `begin(n, body)` holds a body, and returns the function that lets it go. */
 async function fullCollectionsWith(collection: string, begin: string): Promise<number> {
+  const url = new URL('../common/in-flight.js', import.meta.url);
   const program = `
     import { GCProfiler } from 'node:v8';
-    import { InFlightList, InFlightMap } from '${new URL('../common/in-flight.js', import.meta.url).href}';
+    import { InFlightList, InFlightMap } from '${url.href}';
     const all = new ${collection}();
     const begin = (n, body) => ${begin};
     const [ends, body] = [new Array(64), new Array(500).fill(1)];

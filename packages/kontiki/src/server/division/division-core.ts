@@ -1,4 +1,5 @@
 import { AssertionFailedError, messageOf, toError } from '../../common/errors.js';
+import type { RaftConfiguration } from '../../protocol/configuration.js';
 import { ServerNotReadyException } from '../../protocol/exceptions.js';
 import { RaftPeerRole } from '../../protocol/peer.js';
 import type { DataStore } from '../apply/data-store.js';
@@ -46,7 +47,11 @@ export class DivisionCore {
     const { startIndex, lastIndex } = log;
     const term = engine.currentTerm;
     operatorLog.opened({ term, startIndex, lastIndex, snapshotIndex: this.#snapshotIndex });
-    commitInfos.setConfiguration(engine.configuration);
+    // A server whose removal is not committed finds its own addresses in an earlier configuration.
+    const known: RaftConfiguration[] = [];
+    let one: RaftConfiguration | undefined = engine.configuration;
+    for (; one !== undefined; one = engine.configurationUpTo(one.index - 1)) known.unshift(one);
+    for (const configuration of known) commitInfos.setConfiguration(configuration);
     this.components.backupCopies.start();
     this.#driver.submit(() => {
       engine.start(nowMs());

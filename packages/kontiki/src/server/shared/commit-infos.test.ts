@@ -71,3 +71,16 @@ test('a list is rebuilt only after a change', () => {
   assert.notEqual(infos.list, before);
   assert.equal(before[0]?.commitIndex, 1);
 });
+
+test('a leader that has removed itself still tells where its data streams are', () => {
+  for (const [dataStreamAddress, reported] of [
+    ['n9:2', ['n9']],
+    ['', []],
+  ] as const) {
+    const [leader, follower] = [new CommitInfos('n9', codec), create('n0')];
+    leader.setConfiguration(initialConfiguration([createPeer({ id: 'n9', dataStreamAddress })]));
+    leader.setConfiguration(initialConfiguration(peers));
+    follower.merge(leader.messages);
+    assert.deepEqual([follower.reportedPeers.map(({ id }) => id), leader.list], [reported, []]);
+  }
+});

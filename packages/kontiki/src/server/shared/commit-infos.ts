@@ -26,6 +26,8 @@ export class CommitInfos {
   #settledAtMs = Number.POSITIVE_INFINITY;
   #peers: readonly RaftPeer[] = [];
   #encoded: readonly Uint8Array[] = [];
+  /** This server, as the last configuration that had it describes it. */
+  #own: RaftPeer | undefined;
   #list: readonly CommitInfo[] | undefined;
   #listOfAll: readonly CommitInfo[] | undefined;
   #messages: readonly CommitInfoMessage[] | undefined;
@@ -41,6 +43,7 @@ export class CommitInfos {
   setConfiguration(configuration: RaftConfiguration): void {
     const all = allPeers(configuration);
     const self = all.filter((peer) => peer.id === this.#self);
+    this.#own = self[0] ?? this.#own;
     this.#peers = [...self, ...all.filter((peer) => peer.id !== this.#self)];
     this.#encoded = this.#peers.map((peer) => this.#codec.encode(peer));
     this.#changed();
@@ -131,6 +134,10 @@ export class CommitInfos {
         if (server === undefined || !this.#isListed(peer)) return;
         messages.push({ server, commitIndex: this.of(peer.id) });
       });
+      // A leader that is removing itself may be the only source of a stream that a follower lacks.
+      if (this.#own?.dataStreamAddress && this.#own !== this.#peers[0]) {
+        messages.push({ server: this.#codec.encode(this.#own), commitIndex: this.of(this.#self) });
+      }
       this.#messages = messages;
     }
     return this.#messages;

@@ -126,6 +126,7 @@ const nodeOn = (machine: Machine): object =>
 function replicaWatch() {
   /** The blocks that each machine's index has had since it was last restored. */
   const indexed = new Map<object, Set<string>>();
+  const indexOf = (machine: Machine) => indexed.get(nodeOn(machine));
   /** Those of its former indexes, for each file that existed in their time. */
   const formerlyIndexed = new WeakMap<SimInode, ReadonlySet<string>[]>();
   /** The keys that each unfinished copy has added to `indexed`. Such a copy is no replica yet. */
@@ -136,15 +137,14 @@ function replicaWatch() {
     const { process, keys = [] } = latest.get(machine) ?? {};
     if (process === machine.process) return;
     const { rows } = machine.databases.get('datanode') ?? {};
-    for (const key of keys)
-      if (rows && !recordOf(rows, key)) indexed.get(nodeOn(machine))?.delete(key);
+    for (const key of keys) if (rows && !recordOf(rows, key)) indexOf(machine)?.delete(key);
     latest.delete(machine);
   };
   const isIndexed = ({ machine, file }: Removal, containerId: number, block: Block): boolean => {
     forgetLostBatch(machine);
     if (unfinished.has(`${machine.host} ${containerId}`)) return false;
     const key = keyOf(containerId, block.localId);
-    const indexes = [indexed.get(nodeOn(machine)), ...(formerlyIndexed.get(file) ?? [])];
+    const indexes = [indexOf(machine), ...(formerlyIndexed.get(file) ?? [])];
     if (indexes.some((keys) => keys?.has(BLOCKS.prefix + key))) return true;
     return durableRow(machine, ['datanode', BLOCKS], key) !== undefined;
   };
@@ -164,7 +164,7 @@ function replicaWatch() {
     },
     onBatch(machine, database, batch) {
       if (database !== 'datanode') return;
-      const keys = indexed.get(nodeOn(machine)) ?? new Set();
+      const keys = indexOf(machine) ?? new Set();
       const abandoned: string[] = [];
       for (const [key, row] of changesOf(batch, CONTAINERS)) {
         const name = `${machine.host} ${numberOfKey(key)}`;
@@ -186,10 +186,8 @@ function replicaWatch() {
       }
       // A pipeline may create the container again, and its replica has never had those blocks.
       for (const key of abandoned) keys.delete(key);
-      latest.set(machine, {
-        process: machine.process,
-        keys: added.filter((key) => batch.get(key)),
-      });
+      const { process } = machine;
+      latest.set(machine, { process, keys: added.filter((key) => batch.get(key)) });
     },
   };
   return { watch, isIndexed };

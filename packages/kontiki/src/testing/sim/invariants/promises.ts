@@ -95,7 +95,10 @@ function appendReply(sender: Sender, bytes: Uint8Array): string | undefined {
     decodeAppendEntriesReply(bytes);
   if (!isOfGroup(sender, raftGroupId)) return undefined;
   const isAcknowledgement = result === AppendResult.SUCCESS && !isHeartbeat;
-  const missing = isAcknowledgement ? sender.missingAt(matchIndex) : undefined;
+  // A later leader's waiting batch may replace the entry in the step that sends this reply.
+  const isFormer =
+    term < sender.currentTerm() && (sender.disk.termAt(matchIndex) ?? term + 1) <= term;
+  const missing = isAcknowledgement && !isFormer ? sender.missingAt(matchIndex) : undefined;
   if (missing !== undefined) return `acknowledges ${missing}`;
   return missingTerm(sender, term, 'an append reply', identity);
 }
