@@ -141,6 +141,17 @@ test('an entry whose data cannot be fetched stays only for the leader of its own
   }
 });
 
+test("a former leader's entry stays without its data if it is durable or committed", () => {
+  for (const isDurable of [true, false]) {
+    const follower = new Follower();
+    follower.append(writes(1, 0, 1), { leaderCommit: isDurable ? -1 : 1 });
+    if (isDurable) follower.settle();
+    follower.append([], { leaderTerm: 2, previous: undefined });
+    assert.equal(follower.engine.dropUnflushed({ term: 1, index: 1 }, follower.nowMs), undefined);
+    assert.equal(follower.engine.lastIndex, 1);
+  }
+});
+
 test('H-23: resent entries leave later configurations in force', () => {
   const follower = new Follower();
   follower.append([...writes(1, 0, 1), confEntry(1, 2, 'n1,n2,n3,n4'), ...writes(1, 3, 4)]);

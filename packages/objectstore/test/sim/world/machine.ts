@@ -75,7 +75,7 @@ export class Machine {
   isMember: boolean | undefined;
   /** The groups, of `om` and `scm`, in which it is a listener that has not been made a voter. */
   readonly listensIn = new Set<string>();
-  /** It is not among the OM's latest voters, so a database that it has may be a former one. */
+  /** The machine is not among the OM's latest voters, so its database may be a former one. */
   isLeftOut = false;
   /** An operator is working on it, so it may refuse to start. */
   isMishandled = false;

@@ -138,7 +138,9 @@ export class MemberWatch {
     if (remoteReadIndices !== undefined) reads.watchFollowerReads(remoteReadIndices);
     this.#beliefs = { log, reads, retries: new RetryBeliefs(id, life, this.#agreed) };
     const currentTerm = () => life.engine.currentTerm;
-    this.#sender = { id, groupId, disk, currentTerm, missingAt: (index) => log.missingAt(index) };
+    const missingAt = (index: number) => log.missingAt(index);
+    const termAt = (index: number) => life.engine.termAt(index);
+    this.#sender = { id, groupId, disk, currentTerm, missingAt, termAt };
   }
 
   /**

@@ -22,6 +22,8 @@ export interface Sender {
   currentTerm(): number;
   /** Describes why the member's entry at `index` is not durable; undefined if it is. */
   missingAt(index: number): string | undefined;
+  /** The term of an entry in the engine's log. */
+  termAt(index: number): number | undefined;
 }
 
 /**
@@ -96,9 +98,9 @@ function appendReply(sender: Sender, bytes: Uint8Array): string | undefined {
   if (!isOfGroup(sender, raftGroupId)) return undefined;
   const isAcknowledgement = result === AppendResult.SUCCESS && !isHeartbeat;
   // A later leader's waiting batch may replace the entry in the step that sends this reply.
-  const isFormer =
-    term < sender.currentTerm() && (sender.disk.termAt(matchIndex) ?? term + 1) <= term;
-  const missing = isAcknowledgement && !isFormer ? sender.missingAt(matchIndex) : undefined;
+  const isOldIn = (log: Pick<Sender, 'termAt'>) => (log.termAt(matchIndex) ?? term + 1) <= term;
+  const isReplaced = term < sender.currentTerm() && !isOldIn(sender) && isOldIn(sender.disk);
+  const missing = isAcknowledgement && !isReplaced ? sender.missingAt(matchIndex) : undefined;
   if (missing !== undefined) return `acknowledges ${missing}`;
   return missingTerm(sender, term, 'an append reply', identity);
 }
