@@ -211,7 +211,7 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
     ...options.health,
     ...sharedResourcesOf(settings, limits, runtime),
     commits: new CommitGroups(om, runtime.timers),
-    inlineOffers: new InlineOffers(runtime.clock),
+    inlineOffers: new InlineOffers(runtime.clock, team.tally),
     intakeMemory: { bytes: 0 },
     allowsAnonymousWrites: options.allowAnonymousWrites ?? false,
     defaultCors: corsOfOrigins(options.allowedOrigins),

@@ -4,12 +4,14 @@ import type { ByteSource } from '../client/data/data-access.js';
 import { isStoreError } from '../model/errors.js';
 import { inlineOf } from '../model/inline.js';
 import type { WrittenData } from '../rpc/api/om-api.js';
+import type { SharedCount, Tally } from './tally.js';
 
 /** After the OM has declined inline bytes, it is offered none for this long. */
 const PAUSE_MS = 1000;
 /**
- * With more tiny uploads at a time, their blocks share each round anyway, and it costs less CPU
- * than carrying the bytes through the OM's log as well.
+ * With more tiny uploads at a time, their blocks share each round anyway, and that costs less CPU
+ * than carrying the bytes through the OM's log as well. The uploads of all threads of a node count,
+ * because its main thread bears that cost.
  */
 const MAX_INLINE_WRITERS = 16;
 
@@ -24,11 +26,12 @@ export async function inlineDataOf(source: ByteSource): Promise<WrittenData> {
 
 export class InlineOffers {
   readonly #clock: Pick<Clock, 'nowMs'>;
-  #writers = 0;
+  readonly #writers: SharedCount;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(clock: Pick<Clock, 'nowMs'>) {
+  constructor(clock: Pick<Clock, 'nowMs'>, tally: Pick<Tally, 'count'>) {
     this.#clock = clock;
+    this.#writers = tally.count('tinyUploads');
   }
 
   /**
@@ -37,7 +40,7 @@ export class InlineOffers {
    */
   async upload<Result>(write: (isInline: boolean) => Promise<Result>): Promise<Result> {
     const nowMs = this.#clock.nowMs();
-    if (++this.#writers > MAX_INLINE_WRITERS) this.#pausedUntilMs = nowMs + PAUSE_MS;
+    if (this.#writers.acquire() > MAX_INLINE_WRITERS) this.#pausedUntilMs = nowMs + PAUSE_MS;
     try {
       return await write(nowMs >= this.#pausedUntilMs);
     } catch (error) {
@@ -45,7 +48,7 @@ export class InlineOffers {
       this.#pausedUntilMs = this.#clock.nowMs() + PAUSE_MS;
       return await write(false);
     } finally {
-      this.#writers--;
+      this.#writers.release();
     }
   }
 }

@@ -3,7 +3,14 @@
  * writes only its own row, so the row of one that has died can simply be cleared.
  */
 
-const COLUMNS = ['connections', 'transfers', 'listeners', 'spoolSlots', 'requests'] as const;
+const COLUMNS = [
+  'connections',
+  'transfers',
+  'listeners',
+  'spoolSlots',
+  'requests',
+  'tinyUploads',
+] as const;
 
 export type Column = (typeof COLUMNS)[number];
 
@@ -59,10 +66,15 @@ export class SharedCount {
     Atomics.store(this.#cells, this.#ownCell, own);
   }
 
+  /** Takes a place whatever the limit, and returns how many all gateways use now. */
+  acquire(): number {
+    this.set(this.#own + 1);
+    return this.used;
+  }
+
   /** It counts before it looks, so that two gateways cannot both take the last place. */
   tryAcquire(most = this.#limit): boolean {
-    this.set(this.#own + 1);
-    if (this.used <= most) return true;
+    if (this.acquire() <= most) return true;
     this.release();
     return false;
   }
