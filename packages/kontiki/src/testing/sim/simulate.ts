@@ -274,7 +274,8 @@ class Simulation {
   /**
    * Ignores harmless servers that cannot learn of their removal: one that knows no current member,
    * one that never received enough to take part, and one that believes it is a listener and so
-   * never requests votes.
+   * never requests votes. A server whose last configuration adds it again stays too, because a
+   * leader may be unable to tell it from a new server that waits for the change to be retried.
    */
   #isAnyoneLeaving(): boolean {
     const { present, voters } = this.#cluster;
@@ -284,7 +285,9 @@ class Simulation {
       const isTold = known.some((peer) => voters.some((voter) => voter.id === peer.id));
       const asks =
         division?.role !== RaftPeerRole.LISTENER && division?.lifeCycleState !== 'STARTING';
-      return isTold && asks;
+      const old = division?.configuration?.old;
+      const isJoining = old !== undefined && !old.voters.some((peer) => peer.id === id);
+      return isTold && asks && !isJoining;
     });
   }
 
