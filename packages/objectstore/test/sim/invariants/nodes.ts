@@ -7,6 +7,7 @@ import { isStoreError, messageOf } from '#src/model/errors.js';
 import { awaitsDrives } from '../lost-drives.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
+import type { Volume } from '../world/volume.js';
 import { changesOf } from './index-rows.js';
 
 /** Follows the promotions of listeners, which decide what the cluster can spare. */
@@ -31,16 +32,22 @@ export function listeners(run: Run): Observer {
 /** A copy that has begun during read errors ends within this time after them. */
 const COPY_MS = 5000;
 
-function hasUnreadableSource({ ledger, volumes, nowMs }: Run, id: number): boolean {
+/** `dropped` has the volumes that their nodes have given up, and not taken back since. */
+function hasUnreadableSource(
+  { ledger, volumes, nowMs }: Run,
+  dropped: ReadonlySet<Volume>,
+  id: number,
+): boolean {
   const ownerOf = (one: number): number => ledger.shards.get(one)?.ownerId ?? one;
   const names = volumes.flatMap((volume) => [
-    ...(volume.hasDied ? volume.containerNames : []),
+    ...(volume.hasDied || dropped.has(volume) ? volume.containerNames : []),
     ...[...volume.readErrorsUntilMs].flatMap(([name, ms]) => (nowMs < ms + COPY_MS ? [name] : [])),
   ]);
   return names.some((name) => ownerOf(Number(name)) === ownerOf(id));
 }
 
 export function nodes(run: Run): Observer {
+  const dropped = new Set<Volume>();
   const checkError = (who: string, error: unknown): void => {
     if (isProgrammingError(error)) run.fail('assertions', `${who}: ${error.stack}`);
   };
@@ -60,6 +67,7 @@ export function nodes(run: Run): Observer {
       if (disk !== undefined && !machine.locate(disk)[0].isHarmed && !hasFailed) {
         run.fail('availability', `${machine.host} blames a disk that works: ${message}`);
       }
+      if (disk !== undefined) dropped.add(machine.locate(disk)[0]);
     },
     onBatch(machine, database, batch) {
       const isUntouched = machine.starts === 1 && !machine.volumes.some((one) => one.isHarmed);
@@ -69,7 +77,7 @@ export function nodes(run: Run): Observer {
         const id = numberOfKey(key);
         // A copy is as corrupt as its sources.
         if (!row?.isCorrupt || run.tolerance.isInDoubt(id) || run.tolerance.wasHarmed(id)) continue;
-        if (wasPulled(id) || hasUnreadableSource(run, id)) continue;
+        if (wasPulled(id) || hasUnreadableSource(run, dropped, id)) continue;
         run.fail(
           'safe removals',
           `no fault has touched ${machine.host}, and it calls container ${id} corrupt`,
@@ -97,6 +105,7 @@ export function nodes(run: Run): Observer {
       if (from === `${machine.metadata}/om`) machine.wasRemoved = false;
     },
     onReady(machine) {
+      for (const volume of machine.volumes) if (!volume.hasFailed) dropped.delete(volume);
       // O-20: the group has gone on without it, so its votes and its log count for nothing.
       const isVoter = machine.wasRemoved && machine.isMember && run.nodes.length === 3;
       if (isVoter && !machine.has(`${machine.metadata}/om.former-1`)) {
