@@ -68,6 +68,8 @@ export function fetchSnapshots(
   events.notifyInstallSnapshotFromLeader = async () => {
     const found = members().flatMap((member) => (member.id === id ? [] : (filesOf(member) ?? [])));
     const [newest] = found.sort((a, b) => b.at.index - a.at.index);
+    // A crash during the replacement of its own snapshot would leave this server without a state.
+    if (newest?.at.index === machine.getLatestSnapshot()?.termIndex.index) return newest?.at;
     // The retry cache results, in `current`, go first; then each file goes before its checksum.
     const files = [...(newest?.files ?? [])].sort((a, b) => (a.path < b.path ? -1 : 1));
     // An existing file may have different content, and therefore a different checksum.
