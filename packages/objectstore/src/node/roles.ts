@@ -108,10 +108,11 @@ export async function startOmRole(environment: RoleEnvironment): Promise<Service
       providerIo,
       audit: environment.audit?.record,
       refusalOfWrites: environment.refusalOfWrites,
-      // In a larger group another member takes over when this one stops.
-      refusalOfUploads(raft) {
+      // In a larger group another member takes over when this one stops. If the cluster is full,
+      // the drives of the other members are probably full too.
+      refusalOfUploads(raft, isClusterFull) {
         const refusal = refusalOfUploads(mirror);
-        return refusal && isIndispensable({ raft }) ? refusal : undefined;
+        return refusal && (isClusterFull || isIndispensable({ raft })) ? refusal : undefined;
       },
     }),
   );

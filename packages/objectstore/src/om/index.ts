@@ -59,7 +59,7 @@ export interface OmContext extends ServiceContext {
   /** Why this member confirms no such command of a client now. */
   refusalOfWrites?(isUpload: boolean): Error | undefined;
   /** Why this member begins no upload now. Those that have begun may still commit. */
-  refusalOfUploads?(raft: ServiceRole['raft']): Error | undefined;
+  refusalOfUploads?(raft: ServiceRole['raft'], isClusterFull: boolean): Error | undefined;
 }
 
 /** The calls for which background work makes way, although they may move no block. */
@@ -79,7 +79,8 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
   const isTimeInDoubt = (): boolean => leader?.time.doubt() !== undefined;
   const refusals: Refusals = {
     ofWrites: (isUpload) => context.refusalOfWrites?.(isUpload),
-    ofNewUploads: () => context.refusalOfUploads?.(service.raft),
+    ofNewUploads: () =>
+      context.refusalOfUploads?.(service.raft, leader?.inline?.isClusterFull === true),
   };
   const admitInline = (): string =>
     refusals.ofNewUploads() ? 'full' : (leader?.inline?.admit() ?? 'no-pipeline');
@@ -129,7 +130,7 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
       if (KEY_READS.has(request.method)) return readKeys(request, service, context.access, files);
       if (!service.isCommand(request.method)) return service.handle(request);
       const run = () => runCommand(request, service, files, leader?.hasEnded === false);
-      return admitCommand(request.method as keyof OmCommands, refusals, run);
+      return admitCommand(request, refusals, run);
     },
     updateTls: (tls) => service.raft.updateTls({ default: tls }),
     close: () => service.close(),

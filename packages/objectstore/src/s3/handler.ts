@@ -61,6 +61,9 @@ export interface HandlerOptions {
   readonly logger: Logger;
 }
 
+const INSUFFICIENT_STORAGE = 507;
+const SPACE_WARNING_MS = 10_000;
+
 /** A request whose route is known, and who it says that it comes from. */
 interface Routed extends Pick<Call, 'request' | 'client' | 'keptBody'> {
   readonly route: Route;
@@ -74,6 +77,7 @@ interface Routed extends Pick<Call, 'request' | 'client' | 'keptBody'> {
 export class Handler {
   readonly #options: HandlerOptions;
   readonly #recent = new RecentLookups();
+  #warnsOfSpaceAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: HandlerOptions) {
     this.#options = options;
@@ -254,6 +258,15 @@ export class Handler {
     return this.#options.services.om.call('lookup', args);
   }
 
+  /** A full store refuses each upload at once, and a warning for each would fill its log too. */
+  #levelOfFailure({ status }: S3Error): 'warn' | 'debug' {
+    if (status !== INSUFFICIENT_STORAGE) return 'warn';
+    const nowMs = this.#options.services.runtime.clock.nowMs();
+    if (nowMs < this.#warnsOfSpaceAtMs) return 'debug';
+    this.#warnsOfSpaceAtMs = nowMs + SPACE_WARNING_MS;
+    return 'warn';
+  }
+
   async #fail(trace: Trace, thrown: unknown): Promise<void> {
     const { exchange, operation } = trace;
     const error = toS3Error(thrown);
@@ -265,7 +278,8 @@ export class Handler {
         operation,
         error: isFault ? thrown : messageOf(thrown),
       };
-      this.#options.logger.log(isFault ? 'error' : 'warn', 'S3 request failed', fields);
+      const level = isFault ? 'error' : this.#levelOfFailure(error);
+      this.#options.logger.log(level, 'S3 request failed', fields);
     }
     if (
       exchange.isGone ||

@@ -17,10 +17,13 @@ export interface S3Settings {
   readonly heartbeatMs: number;
   /**
    * Connections beyond this number are closed at once. For the commands, the default is at most
-   * half of the limit on open files.
+   * half of the limit on open files. 0 closes every connection, and does not lift the limit.
    */
   readonly maxConnections: number;
-  /** Requests served at a time, without those that wait for their clients. Others wait. */
+  /**
+   * Requests served at a time, without those that wait for their clients. Others wait. With 0,
+   * every request waits, and then gets SlowDown.
+   */
   readonly maxRequests: number;
   /**
    * Bodies that stream at full speed, downloads only in the first half. Others go range by range.

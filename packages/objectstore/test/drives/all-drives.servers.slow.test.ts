@@ -41,6 +41,7 @@ test('a node starts, reads and deletes on drives that others have filled', { ski
   await objects.verify();
   await using store = await machine.connect();
   await assert.rejects(store.put(BUCKET, 'key', 'text'), /too little space is left/);
+  await assert.rejects(store.put(BUCKET, 'empty', ''), /too little space is left/);
   await objects.deleteAll();
 
   await machine.kill();
