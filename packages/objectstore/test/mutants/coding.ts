@@ -102,7 +102,7 @@ export const CODING_ROWS: readonly Row[] = [
   [
     'coding: a lost block gets no row in a new shard',
     'datanode/rebuild/source-lists.ts',
-    'same.length === this.#sources.length',
+    'this.#closed.every(lists)',
     'false',
   ],
   [

@@ -55,6 +55,8 @@ export class SourceLists {
   readonly failures: readonly string[];
   readonly #options: ListsOptions;
   readonly #sources: readonly Source[];
+  /** Only these sources are sure to have had a row for every acknowledged block. */
+  readonly #closed: readonly Source[];
 
   private constructor(
     options: ListsOptions,
@@ -64,6 +66,7 @@ export class SourceLists {
     this.failures = failures;
     this.#options = options;
     this.#sources = [...heads.keys()];
+    this.#closed = this.#sources.filter((source) => heads.get(source)?.isClosed);
     this.hasFragments = !isEnough(heads);
     this.deletionSequence = Math.min(...[...heads.values()].map((one) => one.deletionSequence));
     this.commitSequenceId = Math.max(...[...heads.values()].map((one) => one.commitSequenceId));
@@ -182,8 +185,8 @@ export class SourceLists {
 
   /**
    * A replica that was sealed early may have only the start of a block. The longest is taken. A
-   * block that cannot be decoded was never acknowledged, or is being deleted, if some source lacks
-   * its row. If none does, it is lost, and a shard must get its row (spec: O-54b).
+   * block that cannot be decoded was never acknowledged, or is being deleted, if a closed source
+   * lacks its row. If none does, it is lost, and a shard must get its row (spec: O-54b).
    */
   #supplyOf(rows: readonly Row[]): Supply | undefined {
     const { ownerId: containerId, firstId, suppliers } = this.#options;
@@ -204,7 +207,8 @@ export class SourceLists {
         const isLost = !canSupply(suppliers ?? sourcesAmong(same.filter(hasBytes)), block);
         return { block, chunks, sources, isLost };
       }
-      const isListedByAll = firstId !== undefined && same.length === this.#sources.length;
+      const lists = (source: Source): boolean => same.some(([one]) => one === source);
+      const isListedByAll = firstId !== undefined && this.#closed.every(lists);
       if (isListedByAll && !lost?.chunks.length)
         lost = { block, chunks, sources, isLost: length > 0 };
     }
