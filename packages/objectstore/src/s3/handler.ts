@@ -24,7 +24,7 @@ import {
   type Services,
 } from './call.js';
 import { compact } from './compact.js';
-import { toS3Error } from './errors.js';
+import { type S3Error, toS3Error } from './errors.js';
 import type { GatewayMeter } from './gateway-meter.js';
 import { bare, clientOf } from './http/client-address.js';
 import type { Exchange } from './http/exchange.js';

@@ -1,7 +1,7 @@
 /** Looks for the bytes of blocks in files, where no row says that they are. It changes nothing. */
 
 import { basename } from 'kontiki/internal';
-import { namesIn, readBuffer, unlessMissing } from '../../common/files.js';
+import { codeOf, namesIn, readBuffer, unlessMissing } from '../../common/files.js';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
 import { matchesChunk } from '../../model/checksums.js';
 import { messageOf } from '../../model/errors.js';
@@ -158,6 +158,8 @@ export class FileSearch {
    */
   #skip(path: string, error: unknown): undefined {
     this.isIncomplete = true;
-    this.#environment.logger.log('warn', `a repair cannot read ${path}: ${messageOf(error)}`);
+    // A file may have gone since it was listed, as the temporary file of a repair does.
+    const level = codeOf(error) === 'ENOENT' ? 'debug' : 'warn';
+    this.#environment.logger.log(level, `a repair cannot read ${path}: ${messageOf(error)}`);
   }
 }

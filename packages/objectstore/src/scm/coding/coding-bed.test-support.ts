@@ -61,6 +61,8 @@ export class CodingBed {
   readonly nodes: BedNode[] = [];
   readonly commands: DatanodeCommand[] = [];
   readonly changes: RowChange[] = [];
+  /** While it is set, a block is lost, and so each shard that is built is corrupt. */
+  hasLostBlock = false;
   manager: Manager;
   readonly #settings: ScmSettings;
   readonly #containers: ContainerRow[];
@@ -156,7 +158,7 @@ export class CodingBed {
       held.delete(id);
     else if (command.kind === 'buildContainer') {
       const blocks = new Set([...(held.get(id)?.blocks ?? []), ...this.#suppliedBy(command)]);
-      held.set(id, { ...command, state: 'closed', blocks });
+      held.set(id, { ...command, state: 'closed', blocks, isCorrupt: this.hasLostBlock });
     } else if (command.kind === 'syncContainer') {
       const source = this.nodes.find(({ ref }) => ref.id === command.sources[0]?.id)!.held.get(id)!;
       held.set(id, { ...source, blocks: new Set(source.blocks) });

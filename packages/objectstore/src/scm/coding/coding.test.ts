@@ -206,6 +206,27 @@ test('a single node codes over its disks, and spreads the shards when it becomes
     equal(new Set(pipeline.members.map(({ id }) => id)).size, 3);
 });
 
+test('a set with a lost block spreads over new nodes, and stays there once it is intact', () => {
+  const bed = new CodingBed(1, { replicas: 1 });
+  bed.nodes[0]!.disks = 3;
+  coded(bed, 'rs-2-1');
+  const corrupt = bed.nodes[0]!.shards.slice(0, 2).map(({ containerId }) => containerId);
+  for (const id of corrupt) bed.nodes[0]!.held.get(id)!.isCorrupt = true;
+  bed.hasLostBlock = true;
+  for (let n = 0; n < 4; n++) bed.add();
+  bed.run(20_000);
+  const [first, ...others] = bed.spread;
+  deepEqual([first, others.toSorted()], [3, [0, 0, 1, 1]]);
+  equal(countOf(bed, 'retireContainer'), 1, 'only the former replica has gone');
+
+  bed.hasLostBlock = false;
+  for (let steps = 0; steps < 3000 && bed.spread[0] !== 1; steps++) {
+    bed.run(100);
+    deepEqual(bed.spread.slice(1), others);
+  }
+  equal(bed.spread[0], 1);
+});
+
 test('shards that were opened on too few drives take no writes once there are more', () => {
   const bed = new CodingBed(1, { replicas: 1 });
   const [node] = bed.nodes as [BedNode];

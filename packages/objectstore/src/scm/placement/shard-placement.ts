@@ -3,7 +3,7 @@ import { type ShardSet, sameShardSet, shardIdsOf } from '../../model/pieces.js';
 import type { Code } from '../../model/redundancy.js';
 import { capacityOf, domainOf, leavesSpaceForUploads } from '../coding/domains.js';
 import { drawOf, groupBy, sampleOf } from '../nodes/census.js';
-import { wholeBytesOf, withId } from '../review/encodings.js';
+import { closedAmong, isWhole, wholeBytesOf, withId } from '../review/encodings.js';
 import { type Holders, narrow, type Target } from '../review/holders.js';
 import {
   type ClusterView,
@@ -20,6 +20,9 @@ import { zoneOf } from './zones.js';
 
 /** With more nodes than this, a shard goes to the best of a sample. */
 const FEW_NODES = 64;
+
+const countOn = (holders: readonly Holder[], node: NodeState): number =>
+  holders.filter((one) => one.node === node).length;
 
 /** The nodes that hold, or will hold, the other shards of a shard set. */
 export class Spread {
@@ -120,13 +123,17 @@ export function placeShards(
   const intact = own.intact.filter(({ node }) => isInService(node));
   const isAwaited = ({ node }: Holder): boolean =>
     isInService(node) && (node.liveness !== 'dead' || excused(own).includes(node));
-  const awaited = [...sources, ...own.all].filter(isAwaited);
+  // Of two bad holders of a shard, the one that is repaired stays.
+  const byCrowding = (a: Holder, b: Holder): number =>
+    countOn(own.all, a.node) - countOn(own.all, b.node);
+  const awaitedOf = (id: number): Holder | undefined =>
+    [...withId(sources, id).sort(byCrowding), ...withId(own.all, id)].find(isAwaited);
   const targets: Target[] = [];
   const homeless: number[] = [];
   let isWaiting = copying.length > 0;
   for (const id of shardIdsOf(set).filter((one) => withId(intact, one).length === 0)) {
     const builder = copying.find((one) => one.id === id);
-    const [holder] = builder === undefined ? withId(awaited, id) : [];
+    const holder = builder === undefined ? awaitedOf(id) : undefined;
     const node = (builder ?? holder)?.node;
     if (node === undefined) homeless.push(id);
     else spread.add(node, node.replicas.get(id)?.diskId);
@@ -165,6 +172,16 @@ export function chooseShards(view: ClusterView, spread: Spread, all: readonly Ho
     if (best !== undefined) spread.add(best.node, best.report.diskId);
     return best ?? [];
   });
+}
+
+/** One more copy of a shard, corrupt or not, of which the set's node has too many. */
+export function chooseRescue(holders: Holders, set: ShardSet): Target[] {
+  const { view, sources } = narrow(holders, set);
+  const serving = closedAmong(sources).filter(({ node }) => isInService(node));
+  if (view.census.unreported.length > 0 || !isWhole(view, serving, set)) return [];
+  const all = chooseShards(view, new Spread(view, set), serving);
+  const isCrowded = all.some(({ node }) => countOn(all, node) > set.m);
+  return isCrowded ? chooseImprovement({ ...holders, all }, set) : [];
 }
 
 /** One more copy of a shard that would spread a whole set better. Its holder is then excess. */

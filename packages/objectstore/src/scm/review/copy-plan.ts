@@ -3,7 +3,7 @@ import { shardSetOf } from '../../model/pieces.js';
 import type { DatanodeCommand } from '../../rpc/api/heartbeat-api.js';
 import { scatter } from '../nodes/census.js';
 import { placeReplicas } from '../placement/replica-placement.js';
-import { chooseImprovement, placeShards } from '../placement/shard-placement.js';
+import { chooseImprovement, chooseRescue, placeShards } from '../placement/shard-placement.js';
 import { historyOf } from '../state/rows.js';
 import {
   type Holder,
@@ -52,7 +52,8 @@ export function planCopies(holders: Holders, isFrozen: boolean): Copy[] {
   const { view, row, sources, intact, copying } = holders;
   if (row.state !== 'closed') return [];
   const repairs = [...fetchesOf(holders), ...repairsOf(holders)];
-  if (repairs.length > 0 || isFrozen) return repairs;
+  if (isFrozen) return repairs;
+  if (repairs.length > 0) return rescueOf(holders) ?? repairs;
   if (row.plan !== undefined) {
     const isDue = canBuild(holders) && suffices(intact, row.layout) && anySuffices(sources);
     return isDue ? copiesTo(holders, place(holders, plannedSetOf(row)), 'conversion') : [];
@@ -65,6 +66,18 @@ export function planCopies(holders: Holders, isFrozen: boolean): Copy[] {
   }
   if (row.layout === undefined || !isInPlace(holders)) return [];
   return copiesTo(holders, chooseImprovement(holders, row.layout), 'move');
+}
+
+/**
+ * No repair makes a shard set intact while one of its blocks is lost. If such a set is crowded on a
+ * node, its repairs wait while one shard after another is copied elsewhere (spec: O-53e).
+ */
+function rescueOf(holders: Holders): Copy[] | undefined {
+  const { row, intact, copying } = holders;
+  if (row.layout === undefined || suffices(intact, row.layout)) return undefined;
+  const targets = chooseRescue(holders, row.layout);
+  if (targets.length === 0) return undefined;
+  return copying.length > 0 ? [] : copiesTo(holders, targets, 'repair');
 }
 
 /** A repair is the more urgent, the fewer further losses its container would survive. */

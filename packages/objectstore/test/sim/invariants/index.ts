@@ -22,7 +22,7 @@ import { keyGroups } from './key-groups.js';
 import { linearizability } from './linearizability.js';
 import { committedReplies, freshLookups } from './log-order.js';
 import { metadataCopies } from './metadata-copies.js';
-import { listeners, nodes } from './nodes.js';
+import { corruptionReports, listeners, nodes } from './nodes.js';
 import { oneState } from './one-state.js';
 import { orders } from './orders.js';
 import { setAsideFiles } from './orphans.js';
@@ -111,5 +111,6 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   trueStatus,
   stopGate,
   nodes,
+  corruptionReports,
   linearizability,
 ];

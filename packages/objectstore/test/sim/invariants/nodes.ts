@@ -46,11 +46,9 @@ function hasUnreadableSource(
   return names.some((name) => ownerOf(Number(name)) === ownerOf(id));
 }
 
-export function nodes(run: Run): Observer {
+/** No node calls a container corrupt unless a fault has touched that container or its sources. */
+export function corruptionReports(run: Run): Observer {
   const dropped = new Set<Volume>();
-  const checkError = (who: string, error: unknown): void => {
-    if (isProgrammingError(error)) run.fail('assertions', `${who}: ${error.stack}`);
-  };
   /** The node of a pulled drive misses the files on it until it has noticed that. */
   const wasPulled = (id: number): boolean =>
     run.volumes.some(
@@ -58,16 +56,12 @@ export function nodes(run: Run): Observer {
         pulledAtMs >= 0 && blockFiles.some(([path]) => path.includes(`/containers/${id}/`)),
     );
   return {
-    onLog(machine, _level, message, error, event) {
-      // Metadata without a checksum can make an assertion fail, which is what it is there for.
-      if (!machine.isDoomed) checkError(`${machine.host}: ${message}`, error);
-      // An error of the block index reaches the writers of all disks, and stops the node.
-      const disk = event?.code === 'disk-failed' && event.isIoError ? event.path : undefined;
-      const hasFailed = machine.home.hasFailed || machine.locate(machine.metadata)[0].hasFailed;
-      if (disk !== undefined && !machine.locate(disk)[0].isHarmed && !hasFailed) {
-        run.fail('availability', `${machine.host} blames a disk that works: ${message}`);
-      }
-      if (disk !== undefined) dropped.add(machine.locate(disk)[0]);
+    onLog(machine, _level, _message, _error, event) {
+      if (event?.code !== 'disk-failed' || !event.isIoError) return;
+      dropped.add(machine.locate(event.path)[0]);
+    },
+    onReady({ volumes }) {
+      for (const volume of volumes) if (!volume.hasFailed) dropped.delete(volume);
     },
     onBatch(machine, database, batch) {
       const isUntouched = machine.starts === 1 && !machine.volumes.some((one) => one.isHarmed);
@@ -82,6 +76,24 @@ export function nodes(run: Run): Observer {
           'safe removals',
           `no fault has touched ${machine.host}, and it calls container ${id} corrupt`,
         );
+      }
+    },
+  };
+}
+
+export function nodes(run: Run): Observer {
+  const checkError = (who: string, error: unknown): void => {
+    if (isProgrammingError(error)) run.fail('assertions', `${who}: ${error.stack}`);
+  };
+  return {
+    onLog(machine, _level, message, error, event) {
+      // Metadata without a checksum can make an assertion fail, which is what it is there for.
+      if (!machine.isDoomed) checkError(`${machine.host}: ${message}`, error);
+      // An error of the block index reaches the writers of all disks, and stops the node.
+      const disk = event?.code === 'disk-failed' && event.isIoError ? event.path : undefined;
+      const hasFailed = machine.home.hasFailed || machine.locate(machine.metadata)[0].hasFailed;
+      if (disk !== undefined && !machine.locate(disk)[0].isHarmed && !hasFailed) {
+        run.fail('availability', `${machine.host} blames a disk that works: ${message}`);
       }
     },
     onClientError: (error) => checkError('a client', error),
@@ -105,7 +117,6 @@ export function nodes(run: Run): Observer {
       if (from === `${machine.metadata}/om`) machine.wasRemoved = false;
     },
     onReady(machine) {
-      for (const volume of machine.volumes) if (!volume.hasFailed) dropped.delete(volume);
       // O-20: the group has gone on without it, so its votes and its log count for nothing.
       const isVoter = machine.wasRemoved && machine.isMember && run.nodes.length === 3;
       if (isVoter && !machine.has(`${machine.metadata}/om.former-1`)) {
