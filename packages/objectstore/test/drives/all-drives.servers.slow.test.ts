@@ -50,6 +50,11 @@ test('a node starts, reads and deletes on drives that others have filled', { ski
   await until(machine, /^503 .*no space/i);
   for (const drive of drives) drive.free();
   await starting;
+  // A startup between the freeing of the two drives has dropped a copy, which uploads wait for.
+  await using restarted = await machine.connect();
+  const hasSpace = async () =>
+    (await restarted.admin.status()).findings.every(({ code }) => code !== 'ClusterFull');
+  await eventually('space for both copies', hasSpace, WAIT_MS);
   await objects.add();
   await objects.verify();
 });

@@ -9,7 +9,7 @@ import { ListObjectsV2Command, PutObjectCommand } from '@aws-sdk/client-s3';
 import { eventually } from 'kontiki/testing';
 import { BUCKET, Machine, settingFlags } from './machine.js';
 import { failedDisks, Objects, WAIT_MS } from './objects.js';
-import { hostsOf, isRunning, read, withDescendants } from './processes.js';
+import { hostsOf, isRunning, read, signalUnlessEnded, withDescendants } from './processes.js';
 import { DriveBed, whyNoDrives } from './shared.js';
 
 const skip = whyNoDrives();
@@ -59,7 +59,7 @@ onFourDrives('hosts are replaced, and end with their node', async ({ machine, ob
     const others = withDescendants(machine.child.pid).slice(1);
     machine.log.length = 0;
     await objects.add();
-    if (end === 'stop') for (const pid of others) process.kill(pid, 'SIGTERM');
+    if (end === 'stop') for (const pid of others) signalUnlessEnded(pid, 'SIGTERM');
     else process.kill(hosts()[0], 'SIGSTOP');
     await machine[end]();
     await eventually('their end', () => !others.some(isRunning), WAIT_MS);

@@ -25,5 +25,14 @@ export function withDescendants(root: number): number[] {
 
 export const isRunning = (pid: number): boolean => /^State:\s+[^Z\s]/m.test(read(pid, 'status'));
 
+/** A short-lived child of a node may have ended since it was listed. */
+export function signalUnlessEnded(pid: number, signal: NodeJS.Signals): void {
+  try {
+    process.kill(pid, signal);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+  }
+}
+
 export const hostsOf = (root: number): number[] =>
   withDescendants(root).filter((pid) => read(pid, 'cmdline').startsWith('kontiki-host'));

@@ -1,12 +1,13 @@
 /** Makes orphans the place of blocks that have lost their own. Only `Orphans` calls this. */
 import { readBuffer } from '../../common/files.js';
 import type { Chunk } from '../../model/checksums.js';
+import type { Disk } from '../disk/disk.js';
 import type { Environment } from '../environment.js';
 import { hasChunks, slicesOf } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import type { Block, PackPosition } from '../storage/rows.js';
 import { trailerSliceOf } from '../storage/trailers.js';
-import { findRecords, matchRecords } from './search.js';
+import { findRecords, type Match, matchRecords } from './search.js';
 
 /** What a folder has of the blocks of a container. */
 export interface FolderMatch {
@@ -20,16 +21,24 @@ export interface FolderMatch {
   readonly isComplete: boolean;
 }
 
+/**
+ * The second record of a block may be from a compaction whose fsync has failed. Such a record can
+ * be read, and the caller's fsync would succeed without it, so it is written again (spec: O-3c).
+ */
 export async function matchFolder(
   environment: Environment,
   container: Container,
-  directory: string,
+  [disk, directory]: readonly [Pick<Disk, 'isWritable'>, string],
 ): Promise<FolderMatch> {
   const { fs, files } = environment;
   const blocks = new Map<number, Block>();
   for await (const block of container.blocks()) blocks.set(block.localId, block);
   const names = new Set((await fs.list(directory)).map(({ name }) => name));
-  const records = await findRecords((path) => readBuffer(fs, path), directory, names, blocks);
+  const read = (path: string): Promise<Buffer> => readBuffer(fs, path);
+  const writeAgain = async ({ record: [pack, at], bytes }: Match): Promise<void> => {
+    if (disk.isWritable) await files.writeAgain(`${directory}/${pack}.pack`, at, bytes);
+  };
+  const records = await findRecords(read, directory, names, blocks, writeAgain);
   const filled = [...blocks.values()].filter(({ length }) => length > 0);
   const paths: string[] = [];
   const namesakes: string[] = [];

@@ -62,7 +62,7 @@ export async function returnHome(environment: Environment, order: Homecoming): P
 /** The rows that must change, or undefined unless the folder durably has every block intact. */
 async function verifiedChanges(environment: Environment, order: Homecoming, directory: string) {
   const { fs, files, signal } = environment;
-  const match = await matchFolder(environment, order.shard, directory);
+  const match = await matchFolder(environment, order.shard, [order.home, directory]);
   if (!match.isComplete || match.namesakes.length > 0) return undefined;
   const changes: Change[] = [];
   for (const [localId, before] of match.blocks) {

@@ -242,7 +242,7 @@ export class Orphans {
     // An operator may have moved it away since the start.
     if (!isWanted() || !(await fs.exists(directory))) return;
     if (!(await fs.stat(directory)).isDirectory) return;
-    const match = await matchFolder(environment, container, directory);
+    const match = await matchFolder(environment, container, [disk, directory]);
     if (match.paths.length === 0) return;
     // Under the name of a block, a rebuild would overwrite them and a deletion would remove them.
     const folder = { id: container.id, disk, directory };

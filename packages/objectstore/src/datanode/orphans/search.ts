@@ -69,18 +69,23 @@ export async function* matchRecords(
   }
 }
 
-/** The last matching record of each block in the packs among `names`, by local id. */
+/**
+ * The last matching record of each block in the packs among `names`, by local id. `onRepeat` is
+ * awaited for each record that takes the place of an earlier one.
+ */
 export async function findRecords(
   read: ReadFile,
   directory: string,
   names: Iterable<string>,
   blocks: ReadonlyMap<number, Block>,
+  onRepeat?: (match: Match) => Promise<void>,
 ): Promise<Map<number, PackPosition>> {
   const rows: Rows = { load: (id) => blocks.get(id), blocks: () => blocks.values() };
   const found = new Map<number, PackPosition>();
   for (const pack of packsAmong(names)) {
-    for await (const { block, record } of matchRecords(read, [directory, pack], rows)) {
-      found.set(block.localId, record);
+    for await (const match of matchRecords(read, [directory, pack], rows)) {
+      if (found.has(match.block.localId)) await onRepeat?.(match);
+      found.set(match.block.localId, match.record);
     }
   }
   return found;
