@@ -98,6 +98,13 @@ export function frozenBackups(run: Run): Observer {
   /** For each machine, when a backup first got each name, and when the last new one did. */
   const named = new Map<Machine, { readonly atMs: Map<string, number>; lastMs: number }>();
   return {
+    // A node that was wiped uses the same names again.
+    onReady(machine) {
+      const paths = machine.volumes.flatMap(({ tree }) => [...tree.files()].map(([path]) => path));
+      const left = new Set(paths.map((path) => posix.basename(backupOf(path))));
+      const { atMs } = named.get(machine) ?? {};
+      for (const name of atMs?.keys() ?? []) if (!left.has(name)) atMs?.delete(name);
+    },
     onRenamed(machine, from, to) {
       if (!from.endsWith('/backups/unfinished')) return;
       const own = named.get(machine) ?? { atMs: new Map(), lastMs: 0 };

@@ -8,7 +8,7 @@ import { awaitsDrives } from '../lost-drives.js';
 import type { Observer } from '../observer.js';
 import type { Run } from '../run.js';
 import type { Volume } from '../world/volume.js';
-import { changesOf } from './index-rows.js';
+import { changesOf, durableRow } from './index-rows.js';
 
 /** Follows the promotions of listeners, which decide what the cluster can spare. */
 export function listeners(run: Run): Observer {
@@ -35,7 +35,7 @@ const COPY_MS = 5000;
 /** `dropped` has the volumes that their nodes have given up, and not taken back since. */
 function hasUnreadableSource(
   { ledger, volumes, nowMs }: Run,
-  dropped: ReadonlySet<Volume>,
+  dropped: ReadonlyMap<Volume, unknown>,
   id: number,
 ): boolean {
   const ownerOf = (one: number): number => ledger.shards.get(one)?.ownerId ?? one;
@@ -48,7 +48,8 @@ function hasUnreadableSource(
 
 /** No node calls a container corrupt unless a fault has touched that container or its sources. */
 export function corruptionReports(run: Run): Observer {
-  const dropped = new Set<Volume>();
+  /** The startup of its node in which each volume was given up. */
+  const dropped = new Map<Volume, number>();
   /** The node of a pulled drive misses the files on it until it has noticed that. */
   const wasPulled = (id: number): boolean =>
     run.volumes.some(
@@ -57,11 +58,10 @@ export function corruptionReports(run: Run): Observer {
     );
   return {
     onLog(machine, _level, _message, _error, event) {
-      if (event?.code !== 'disk-failed' || !event.isIoError) return;
-      dropped.add(machine.locate(event.path)[0]);
+      if (event?.code === 'disk-failed') dropped.set(machine.locate(event.path)[0], machine.starts);
     },
-    onReady({ volumes }) {
-      for (const volume of volumes) if (!volume.hasFailed) dropped.delete(volume);
+    onReady({ volumes, starts }) {
+      for (const volume of volumes) if (dropped.get(volume) !== starts) dropped.delete(volume);
     },
     onBatch(machine, database, batch) {
       const isUntouched = machine.starts === 1 && !machine.volumes.some((one) => one.isHarmed);
@@ -71,6 +71,8 @@ export function corruptionReports(run: Run): Observer {
         const id = numberOfKey(key);
         // A copy is as corrupt as its sources.
         if (!row?.isCorrupt || run.tolerance.isInDoubt(id) || run.tolerance.wasHarmed(id)) continue;
+        // The mark was judged when it was set.
+        if (durableRow(machine, ['datanode', CONTAINERS], key)?.isCorrupt) continue;
         if (wasPulled(id) || hasUnreadableSource(run, dropped, id)) continue;
         run.fail(
           'safe removals',
