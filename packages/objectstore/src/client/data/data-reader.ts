@@ -1,5 +1,5 @@
 import type { Logger, Runtime } from 'kontiki';
-import { MessagePool } from 'kontiki/internal';
+import { MessagePool, unlessAborted } from 'kontiki/internal';
 import { addAbortListener, removeAbortListener } from '../../common/signals.js';
 import { backoffMs, sleep } from '../../common/time.js';
 import {
@@ -90,7 +90,7 @@ export class DataReader {
     const local = new Set<number>();
     try {
       for (const block of new Map(blocks.map((one) => [one.containerId, one])).values()) {
-        const copies = this.#copiesOf(await this.#locations.get(block.containerId), block);
+        const copies = this.#copiesOf(await this.#locate(block, signal), block);
         const isOwn = copies.some(
           (one) => !('holders' in one) && one.id === this.#deps.localNodeId,
         );
@@ -98,7 +98,7 @@ export class DataReader {
       }
     } catch (error) {
       // The caller reads the other blocks one by one, and gets this failure then.
-      if (!isStoreError(error)) throw error;
+      if (signal.aborted || !isStoreError(error)) throw error;
     }
     const own = blocks.map((block) => (local.has(block.containerId) ? block : undefined));
     return await this.#placed.readSmall(own, signal);
@@ -154,6 +154,12 @@ export class DataReader {
   }
 
   /** Repeats rounds over all copies, until the slice is read or the time for retries is over. */
+  /** Readers share a call to the SCM, which outlasts a reader that is aborted. */
+  #locate({ containerId }: BlockRef, signal: AbortSignal | undefined) {
+    const known = this.#locations.get(containerId);
+    return known instanceof Promise ? unlessAborted(known, signal) : known;
+  }
+
   *#sliceRoute(slice: Slice, progress: Progress, signal: AbortSignal | undefined): Route {
     const { block, end } = slice;
     const { settings, runtime } = this.#deps;
@@ -166,7 +172,7 @@ export class DataReader {
     let corruptRounds = 0;
     for (let round = 0; ; round++) {
       const start = progress.position;
-      const known = this.#locations.get(block.containerId);
+      const known = this.#locate(block, signal);
       const location = known instanceof Promise ? yield* waitFor(known) : known;
       const failures = yield* this.#roundRoute(location, slice, progress, signal);
       if (progress.position === end) return;
