@@ -111,6 +111,11 @@ const SECOND_DEFENCES: readonly Exception[] = [
     test: ['scm/coding/deletion-guards.test.ts', 'a coded container is not empty'],
   },
   {
+    mutant: 'guard datanode/storage/deletion.ts compact: container.isCorrupt &&',
+    reason: 'It needs a corrupt container with a pack that has no row and cannot be read.',
+    test: ['datanode/storage/deletion.test.ts', 'could not be searched'],
+  },
+  {
     mutant: 'guard datanode/storage/deletion.ts compact: !wasEmptied',
     reason: 'It matters only during the flush of a compaction, and if no other guard holds.',
     test: ['datanode/storage/deletion.test.ts', 'a pack stays'],

@@ -71,6 +71,9 @@ const isUnharmed = ({ machines, operator }: Run): boolean =>
   !operator.hasRestored &&
   machines.every((one) => !one.hasLackedDisk && one.volumes.every(({ isHarmed }) => !isHarmed));
 
+/** The runs in which a restored store has refused a repair for read errors after the faults. */
+const hasLastingReadErrors = new WeakSet<Run>();
+
 /**
  * Runs `fsck --repair`. Its plan must name no readable object (O-29), and is confirmed unless
  * `meanwhile` resolves to false.
@@ -97,6 +100,7 @@ export async function repair(run: Run, meanwhile?: () => Promise<boolean>): Prom
     client.store.admin.repair({
       // The ledger could not tell whether a call that a fault has interrupted was applied.
       recordsLosses: run.isHealing,
+      acceptsReadErrors: hasLastingReadErrors.has(run),
       async confirm({ lostKeys }) {
         const [first] = lostKeys;
         if (first !== undefined && isUnharmed(run)) {
@@ -117,6 +121,8 @@ export async function repair(run: Run, meanwhile?: () => Promise<boolean>): Prom
   const done = `${leakedBlocks} blocks, ${lostKeys.length} keys and ${paths.length} paths are gone`;
   run.note('fault', `the operator runs fsck --repair: ${error?.message ?? done}`);
   if (error !== undefined && run.isHealing) moveKeptFolders(run, error);
+  const isUnreadable = isStoreError(error) && error.details['unreadableKeys'] !== undefined;
+  if (isUnreadable && run.isHealing && run.operator.hasRestored) hasLastingReadErrors.add(run);
   if (leakedBlocks > 0) run.reach('leaked block freed');
   if (lostKeys.length > 0) run.reach('lost key dismissed');
   if (paths.length > 0) run.reach('unaccounted path removed');

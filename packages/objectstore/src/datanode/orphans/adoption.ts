@@ -1,6 +1,8 @@
 /** Makes orphans the place of blocks that have lost their own. Only `Orphans` calls this. */
 import { readBuffer } from '../../common/files.js';
+import { isDriveError, isTimeout } from '../../drive/errors.js';
 import type { Chunk } from '../../model/checksums.js';
+import { messageOf } from '../../model/errors.js';
 import type { Disk } from '../disk/disk.js';
 import type { Environment } from '../environment.js';
 import { hasChunks, slicesOf } from '../storage/block-reader.js';
@@ -67,25 +69,35 @@ async function isFileOf(environment: Environment, directory: string, block: Bloc
   return await has([...slicesOf(block, 0, 1), ...slicesOf(block, block.length - 1)]);
 }
 
-/** Gives each block that cannot be read at its place the record that it has in this pack. */
+/**
+ * Gives each block that cannot be read at its place the record that it has in this pack. False if
+ * the pack cannot be read. A bad sector concerns that pack, and is no reason to give up its disk.
+ */
 export async function adoptRecords(
   environment: Environment,
   container: Container,
   pack: number,
-): Promise<void> {
-  const { fs, files } = environment;
+): Promise<boolean> {
+  const { fs, files, logger } = environment;
   const { directory } = container;
+  const path = container.packs.pathOf(pack);
   // An open descriptor would hide that a block's present pack is gone.
   files.forgetDirectory(directory);
-  const read = (path: string): Promise<Buffer> => readBuffer(fs, path);
+  const content = await readBuffer(fs, path).catch((error) => {
+    if (!isDriveError(error) || isTimeout(error)) throw error;
+    logger.log('warn', `${path} stays until its container is repaired: ${messageOf(error)}`);
+    return undefined;
+  });
+  if (content === undefined) return false;
+  const read = async (): Promise<Buffer> => content;
   for await (const { block, record, bytes } of matchRecords(read, [directory, pack], container)) {
     // Without checksums, the record could be that of a log entry which was truncated.
     if (block.record === undefined && block.chunks[0]?.checksums.length === 0) continue;
     if (await hasChunks(environment, container, block)) continue;
     // A rebuild that was killed may have left the record before its fsync.
-    const path = container.packs.pathOf(pack);
     await environment.files.writeAgain(path, record[1], bytes);
     for (const one of [path, undefined]) container.syncLater(one);
     await container.setBlock({ ...block, record });
   }
+  return true;
 }

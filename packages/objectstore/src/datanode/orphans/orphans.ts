@@ -208,7 +208,7 @@ export class Orphans {
   }
 
   /** Compaction calls this before it removes a pack of a corrupt container (spec: O-8b). */
-  adoptRecords(container: Container, pack: number): Promise<void> {
+  adoptRecords(container: Container, pack: number): Promise<boolean> {
     return adoptRecords(this.#environment, container, pack);
   }
 

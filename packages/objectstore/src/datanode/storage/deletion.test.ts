@@ -2,8 +2,11 @@ import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { compact, removeBlockFiles } from './deletion.js';
 
-/** Compacts a container whose one pack has no row, or has one, and returns what was removed. */
-async function removedBy(hasRow: boolean, duringFlush: (state: State) => void) {
+/**
+ * Compacts a container whose one pack has no row, or has one, and returns what was removed. With
+ * `isRead` the container is corrupt, and that says whether its pack can be read.
+ */
+async function removedBy(hasRow: boolean, duringFlush: (state: State) => void, isRead?: boolean) {
   const state: State = { row: hasRow ? [1, 1, 1] : undefined, disk: {} };
   const removed: string[] = [];
   const environment = {
@@ -17,11 +20,13 @@ async function removedBy(hasRow: boolean, duringFlush: (state: State) => void) {
   const container = {
     ...{ id: 1, row: { state: 'closed' }, blocks: () => [], recordFiles() {} },
     packs: { list: () => [1], pathOf: () => '1.pack', retire: () => true, checkActive() {} },
+    isCorrupt: isRead !== undefined,
     get disk() {
       return state.disk;
     },
   };
-  await compact(environment as never, { rescue() {} } as never, container as never);
+  const orphans = { rescue() {}, adoptRecords: async () => isRead };
+  await compact(environment as never, orphans as never, container as never);
   return removed;
 }
 
@@ -35,6 +40,12 @@ test('a pack stays if its blocks change, or its disk fails, during the flush', a
   deepEqual(await removedBy(true, (state) => Object.assign(state, { row: undefined })), []);
   deepEqual(await removedBy(false, (state) => Object.assign(state, { row: [1, 1, 1] })), []);
   deepEqual(await removedBy(false, (state) => Object.assign(state, { disk: undefined })), []);
+});
+
+test('a corrupt container keeps a pack that could not be searched for its blocks', async () => {
+  for (const isRead of [true, false]) {
+    deepEqual(await removedBy(false, () => undefined, isRead), isRead ? ['1.pack'] : []);
+  }
 });
 
 test('a pack stays in use if its only record gets its row while that row is loaded', async () => {

@@ -151,7 +151,7 @@ export async function compact(
     if (row !== undefined) await packs.checkActive();
     // On a disk that was put back from a copy, a block may be only where it was before a
     // compaction.
-    if (container.isCorrupt) await orphans.adoptRecords(container, pack);
+    if (container.isCorrupt && !(await orphans.adoptRecords(container, pack))) continue;
     // A block that could not be moved keeps its pack until it is rebuilt.
     if ((await index.load(PACKS, key)) !== undefined || !wasEmptied) continue;
     const isUnused = (await index.load(PACKS, key)) === undefined;
