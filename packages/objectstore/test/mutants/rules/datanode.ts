@@ -12,7 +12,7 @@ export const DATANODE_ROWS: readonly Row[] = [
     'a pack with the only readable copy is removed',
     'datanode/storage/deletion.ts',
     'orphans.adoptRecords(container, pack)',
-    'true',
+    'Promise.resolve(true)',
   ],
   [
     'a datanode serves bytes that fail their checksums',
