@@ -23,10 +23,7 @@ export interface FolderMatch {
   readonly isComplete: boolean;
 }
 
-/**
- * The second record of a block may be from a compaction whose fsync has failed. Such a record can
- * be read, and the caller's fsync would succeed without it, so it is written again (spec: O-3c).
- */
+/** The caller syncs the `paths` of the result before it relies on them. */
 export async function matchFolder(
   environment: Environment,
   container: Container,
@@ -37,10 +34,11 @@ export async function matchFolder(
   for await (const block of container.blocks()) blocks.set(block.localId, block);
   const names = new Set((await fs.list(directory)).map(({ name }) => name));
   const read = (path: string): Promise<Buffer> => readBuffer(fs, path);
-  const writeAgain = async ({ record: [pack, at], bytes }: Match): Promise<void> => {
-    if (disk.isWritable) await files.writeAgain(`${directory}/${pack}.pack`, at, bytes);
+  const writeAgain = async (path: string, repeats: readonly Match[]): Promise<void> => {
+    if (!disk.isWritable) return;
+    for (const { record, bytes } of repeats) await files.writeAgain(path, record[1], bytes);
   };
-  const records = await findRecords(read, directory, names, blocks, writeAgain);
+  const records = await findRecords({ read, writeAgain }, directory, names, blocks);
   const filled = [...blocks.values()].filter(({ length }) => length > 0);
   const paths: string[] = [];
   const namesakes: string[] = [];

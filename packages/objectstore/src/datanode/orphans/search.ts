@@ -69,24 +69,33 @@ export async function* matchRecords(
   }
 }
 
+export interface PackAccess {
+  readonly read: ReadFile;
+  /** Writes records back to where they were read. They need an fsync before a row names them. */
+  writeAgain(path: string, records: readonly Match[]): Promise<void>;
+}
+
 /**
- * The last matching record of each block in the packs among `names`, by local id. `onRepeat` is
- * awaited for each record that takes the place of an earlier one.
+ * The last matching record of each block in the packs among `names`, by local id.
+ *
+ * The second record of a block may be from a compaction whose fsync has failed. Such a record can
+ * be read, and a later fsync would succeed without it, so it is written again (spec: O-3c).
  */
 export async function findRecords(
-  read: ReadFile,
+  { read, writeAgain }: PackAccess,
   directory: string,
   names: Iterable<string>,
   blocks: ReadonlyMap<number, Block>,
-  onRepeat?: (match: Match) => Promise<void>,
 ): Promise<Map<number, PackPosition>> {
   const rows: Rows = { load: (id) => blocks.get(id), blocks: () => blocks.values() };
   const found = new Map<number, PackPosition>();
   for (const pack of packsAmong(names)) {
+    const repeats: Match[] = [];
     for await (const match of matchRecords(read, [directory, pack], rows)) {
-      if (found.has(match.block.localId)) await onRepeat?.(match);
+      if (found.has(match.block.localId)) repeats.push(match);
       found.set(match.block.localId, match.record);
     }
+    if (repeats.length > 0) await writeAgain(`${directory}/${pack}.pack`, repeats);
   }
   return found;
 }

@@ -1,5 +1,5 @@
 /**
- * Brings the backup of a block index in line with the disks as they are now. It changes no file on
+ * Brings the backup of a block index in line with the disks as they are now. It changes no byte on
  * them. Since the backup, compaction may have moved small blocks to other packs, a container may
  * have moved to another disk, and blocks and containers may have been deleted. Blocks that were
  * written since have no row. Unless `lost-rows.ts` or the log of a pipeline has one, the datanode
@@ -10,13 +10,14 @@ import { basename } from 'kontiki/internal';
 import type { Database } from '../../db/database.js';
 import { markCoded } from '../../db/format.js';
 import { numberKey, numberOfKey } from '../../db/keys.js';
-import { DamagedFiles } from '../../db/salvage/damaged-files.js';
+import { DamagedFiles, isUnreadable } from '../../db/salvage/damaged-files.js';
 import type { Table } from '../../db/types.js';
+import { isReadOnly } from '../../drive/errors.js';
 import { problemOf } from '../../model/errors.js';
 import { readDiskIdentity } from '../disk/disk-identity.js';
 import type { Environment } from '../environment.js';
 import { raiseLevel } from '../level.js';
-import { findRecords } from '../orphans/search.js';
+import { findRecords, type Match, type PackAccess } from '../orphans/search.js';
 import { heldRowsOf, replaceBlock } from '../storage/block-rows.js';
 import { type Manifest, TRAILER_VERSION } from '../storage/manifest.js';
 import {
@@ -182,6 +183,30 @@ export async function indexManifest(
   return stored;
 }
 
+/** `paths` are those of a container's files, by their names. */
+function accessTo(files: DamagedFiles, paths: ReadonlyMap<string, string>): PackAccess {
+  const actual = (path: string) => paths.get(basename(path)) as string;
+  const write = async (path: string, records: readonly Match[]): Promise<void> => {
+    const file = await files.fs.open(path, 'r+');
+    try {
+      for (const { record, bytes } of records) await file.writev([bytes], record[1]);
+      await file.datasync();
+    } finally {
+      await file.close();
+    }
+  };
+  return {
+    read: (path) => files.readAll(actual(path)),
+    writeAgain: (path, records) =>
+      write(actual(path), records).catch((error) => {
+        // No compaction removes the earlier records from a read-only disk.
+        if (isReadOnly(error)) return;
+        if (!isUnreadable(error)) throw error;
+        files.note(actual(path), `cannot be written (${problemOf(error)})`);
+      }),
+  };
+}
+
 /**
  * Keeps those rows of a container whose bytes are in its folder, and stores `row` with totals. The
  * files in `aside` count too, since the next startup returns them to that folder (spec: O-13f).
@@ -207,8 +232,7 @@ async function reconcile(
     }
   }
   const names = new Set(paths.keys());
-  const read = (path: string) => files.readAll(paths.get(basename(path)) as string);
-  const records = await findRecords(read, directory, names, blocks);
+  const records = await findRecords(accessTo(files, paths), directory, names, blocks);
   // Compaction may have moved a record to the very bytes that cannot be read.
   const isUnread = [...folders, ...paths.values()].some((path) => files.problems.has(path));
   await clear(index, PACKS, prefix);
