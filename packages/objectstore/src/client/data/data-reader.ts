@@ -1,5 +1,5 @@
 import type { Logger, Runtime } from 'kontiki';
-import { MessagePool, unlessAborted } from 'kontiki/internal';
+import { MessagePool } from 'kontiki/internal';
 import { addAbortListener, removeAbortListener } from '../../common/signals.js';
 import { backoffMs, sleep } from '../../common/time.js';
 import {
@@ -90,7 +90,7 @@ export class DataReader {
     const local = new Set<number>();
     try {
       for (const block of new Map(blocks.map((one) => [one.containerId, one])).values()) {
-        const copies = this.#copiesOf(await this.#locate(block, signal), block);
+        const copies = this.#copiesOf(await this.#locations.get(block.containerId, signal), block);
         const isOwn = copies.some(
           (one) => !('holders' in one) && one.id === this.#deps.localNodeId,
         );
@@ -154,12 +154,6 @@ export class DataReader {
   }
 
   /** Repeats rounds over all copies, until the slice is read or the time for retries is over. */
-  /** Readers share a call to the SCM, which outlasts a reader that is aborted. */
-  #locate({ containerId }: BlockRef, signal: AbortSignal | undefined) {
-    const known = this.#locations.get(containerId);
-    return known instanceof Promise ? unlessAborted(known, signal) : known;
-  }
-
   *#sliceRoute(slice: Slice, progress: Progress, signal: AbortSignal | undefined): Route {
     const { block, end } = slice;
     const { settings, runtime } = this.#deps;
@@ -172,7 +166,7 @@ export class DataReader {
     let corruptRounds = 0;
     for (let round = 0; ; round++) {
       const start = progress.position;
-      const known = this.#locate(block, signal);
+      const known = this.#locations.get(block.containerId, signal);
       const location = known instanceof Promise ? yield* waitFor(known) : known;
       const failures = yield* this.#roundRoute(location, slice, progress, signal);
       if (progress.position === end) return;

@@ -33,8 +33,9 @@ export class DecodedReads {
 
   async find(request: DatanodeRequest): Promise<ReadableBlock> {
     const { containerId, localId } = request;
-    const { coded } = await this.#locations.get(containerId);
-    const { layouts = [] } = coded ?? (await this.#locations.fetch(containerId)).coded ?? {};
+    const [locations, { signal }] = [this.#locations, this.#access];
+    const { coded } = await locations.get(containerId, signal);
+    const { layouts = [] } = coded ?? (await locations.fetch(containerId, signal)).coded ?? {};
     const { commitSequenceId, whole } = await this.#noting(
       request,
       this.#describe(layouts, request),

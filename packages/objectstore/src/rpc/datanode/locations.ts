@@ -1,4 +1,5 @@
 import type { Logger, Runtime } from 'kontiki';
+import { unlessAborted } from 'kontiki/internal';
 import type { ContainerLocation } from '../../model/blocks.js';
 import { messageOf } from '../../model/errors.js';
 import type { ScmClient } from '../api/scm-api.js';
@@ -19,9 +20,9 @@ export class Locations {
     this.#deps = deps;
   }
 
-  get(containerId: number): ContainerLocation | Promise<ContainerLocation> {
+  get(containerId: number, signal?: AbortSignal): ContainerLocation | Promise<ContainerLocation> {
     const cached = this.#cache.get(containerId);
-    if (cached === undefined) return this.fetch(containerId);
+    if (cached === undefined) return this.fetch(containerId, signal);
     if (this.#deps.runtime.clock.nowMs() - cached.atMs > FRESH_MS) this.refresh(containerId);
     return cached.location;
   }
@@ -34,14 +35,14 @@ export class Locations {
     });
   }
 
-  /** Asks the SCM again. */
-  fetch(containerId: number): Promise<ContainerLocation> {
+  /** Asks the SCM again. Callers share that call, so `signal` ends only this caller's wait. */
+  fetch(containerId: number, signal?: AbortSignal): Promise<ContainerLocation> {
     let fetch = this.#fetches.get(containerId);
     if (fetch === undefined) {
       fetch = this.#ask(containerId).finally(() => this.#fetches.delete(containerId));
       this.#fetches.set(containerId, fetch);
     }
-    return fetch;
+    return unlessAborted(fetch, signal);
   }
 
   async #ask(containerId: number): Promise<ContainerLocation> {
