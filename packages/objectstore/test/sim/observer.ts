@@ -98,6 +98,8 @@ export interface Observer {
     error: unknown,
     event: LogEvent | undefined,
   ): void;
+  /** A node's process begins. It may be killed before it opens a database. */
+  onStart?(machine: Machine): void;
   onReady?(machine: Machine): void;
   /** A node has refused to start, or has stopped by itself. */
   onFailure?(machine: Machine, error: unknown): void;

@@ -40,6 +40,7 @@ export function protectedWrites(run: Run): Observer {
   return {
     onTick: noteFaults,
     // A drive may be missing for one short run of the node, between two ticks.
+    onStart: noteFaults,
     onOpen: noteFaults,
     onRestore: forget,
     onRestoreCommand: forget,

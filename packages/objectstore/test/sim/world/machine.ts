@@ -335,6 +335,7 @@ export class Machine {
       ...this.mistakenFlags,
     };
     run.note('node', `${this.host} starts`);
+    run.emit((observer) => observer.onStart?.(this));
     const life = startNodeOn(platformOf(run, this, process), asTyped(run.scenario, options)).then(
       (node) => {
         if (this.process !== process) return undefined;
