@@ -88,6 +88,8 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
     omDefinition({ scm, runtime, settings, keyring, isTimeInDoubt, admitInline }),
     context,
     (leadership) => {
+      // A stop waits for the leader's tasks, so they must not wait for an SCM without a majority.
+      const files = fileSettlerOf(context, service, leadership.signal);
       leader = new OmLeader({ context, service, leadership, settings, keyring, counters, files });
       return leader.run();
     },
@@ -189,10 +191,14 @@ function statisticsIfOpen(service: OmService) {
   }
 }
 
-function fileSettlerOf(context: OmContext, service: OmService): FileSettler | undefined {
+function fileSettlerOf(
+  context: OmContext,
+  service: OmService,
+  signal?: AbortSignal,
+): FileSettler | undefined {
   const { access, runtime } = context;
   if (access === undefined) return undefined;
-  const lengths = { locations: new Locations(context), blocks: access.blocks, runtime };
+  const lengths = { locations: new Locations(context), blocks: access.blocks, runtime, signal };
   return new FileSettler({
     om: service,
     read: (body) => service.database.read(body),

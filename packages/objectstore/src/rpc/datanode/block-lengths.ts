@@ -13,6 +13,7 @@ export interface BlockLengthDependencies {
   readonly locations: Pick<Locations, 'get' | 'refresh'>;
   readonly blocks: Pick<BlockClient, 'connect'>;
   readonly runtime: Runtime;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** Covers the election of a pipeline's leader. */
@@ -20,7 +21,7 @@ const RETRY_MS = 2000;
 
 /** With `isFinal`, the block takes no more writes afterwards. Fails with `Unavailable`. */
 export async function measureBlock(
-  { locations, blocks, runtime }: BlockLengthDependencies,
+  { locations, blocks, runtime, signal }: BlockLengthDependencies,
   known: BlockRef,
   isFinal: boolean,
 ): Promise<BlockRef> {
@@ -28,7 +29,7 @@ export async function measureBlock(
   const command = isFinal ? Command.FinalizeBlock : Command.GetCommittedBlockLength;
   const ask = async (node: NodeRef): Promise<BlockRef> => {
     const request = createRequest(command, containerId, localId, known.commitSequenceId);
-    const { block, committed } = await blocks.connect(node).call(request, undefined);
+    const { block, committed } = await blocks.connect(node).call(request, signal);
     const { length = 0, commitSequenceId = 0 } = block
       ? { ...block, length: lengthOf(block.chunks) }
       : (committed ?? {});
@@ -37,7 +38,7 @@ export async function measureBlock(
   };
   const deadlineMs = runtime.clock.nowMs() + RETRY_MS;
   for (let round = 0; ; round++) {
-    const { replicas } = await locations.get(containerId);
+    const { replicas } = await locations.get(containerId, signal);
     try {
       return await Promise.any(replicas.map(ask));
     } catch (error) {
@@ -49,6 +50,6 @@ export async function measureBlock(
         throw new StoreError('Unavailable', `${what}: run \`kontiki-objectstore status\``);
       }
     }
-    await sleep(runtime, backoffMs(round, 500));
+    await sleep(runtime, backoffMs(round, 500), signal);
   }
 }
