@@ -101,6 +101,8 @@ export interface Observer {
   /** A node's process begins. It may be killed before it opens a database. */
   onStart?(machine: Machine): void;
   onReady?(machine: Machine): void;
+  /** The service manager asks a node to stop. */
+  onStop?(machine: Machine): void;
   /** A node has refused to start, or has stopped by itself. */
   onFailure?(machine: Machine, error: unknown): void;
   /** A request of a client has failed. */

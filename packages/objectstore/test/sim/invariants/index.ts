@@ -40,6 +40,7 @@ import { savedRows } from './saved-rows.js';
 import { builds, openShards, spreadShards } from './shards.js';
 import { snapshots } from './snapshots.js';
 import { stopGate } from './stop-gate.js';
+import { stops } from './stops.js';
 import { trailers } from './trailers.js';
 import { trash } from './trash.js';
 import { trueStatus } from './true-status.js';
@@ -110,6 +111,7 @@ export const INVARIANTS: readonly ((run: Run) => Observer)[] = [
   copiedPoints,
   trueStatus,
   stopGate,
+  stops,
   nodes,
   corruptionReports,
   linearizability,

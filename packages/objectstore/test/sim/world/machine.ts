@@ -26,6 +26,7 @@ const DATABASE_FOLDERS = [
   ['datanode', 'datanode/index'],
 ] as const;
 
+export const STOP_TIMEOUT_MS = 11_000;
 const RESTART_MS = 700;
 /** A supervisor ends a start that has waited so long for drives. */
 const START_TIMEOUT_MS = 1500;
@@ -247,9 +248,10 @@ export class Machine {
   async stop(): Promise<void> {
     const { node, process } = this;
     if (process?.isFrozen === false && node !== undefined) {
+      this.#run.emit((observer) => observer.onStop?.(this));
       // The node logs a failure to close, and `stopped` ends the process.
       node.close().catch(() => undefined);
-      await this.#run.until(() => this.process !== process, 5000);
+      await this.#run.until(() => this.process !== process, STOP_TIMEOUT_MS);
     }
     if (this.process === process) this.kill();
   }
