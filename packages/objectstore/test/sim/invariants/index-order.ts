@@ -33,6 +33,7 @@ function hasDurably(
   volume: Volume,
   directory: string,
   { localId, record, length: blockBytes, trailer }: Block,
+  isCorrupt = false,
 ): boolean {
   const length = blockBytes + (trailer?.[0] ?? 0);
   const path = `${directory}/${record === undefined ? `${localId}.block` : `${record[0]}.pack`}`;
@@ -43,7 +44,10 @@ function hasDurably(
   const start = record === undefined ? 0 : record[1] + RECORD_HEADER_BYTES;
   const durable = file.durable.subarray(start, start + length);
   const visible = file.content.subarray(start, start + length);
-  return durable.length === length && Buffer.compare(durable, visible) === 0;
+  // A repair stores a piece whose trailer no source has, and its shard then stays corrupt.
+  return (
+    durable.length >= (isCorrupt ? blockBytes : length) && Buffer.compare(durable, visible) === 0
+  );
 }
 
 function* batchProblems(machine: Machine, batch: Batch): Generator<string> {
@@ -65,7 +69,7 @@ function* batchProblems(machine: Machine, batch: Batch): Generator<string> {
     const isRepaired = isMoved && pack instanceof SimInode && container.isUnsynced !== true;
     const isExempt = container.isCorrupt ? !isRepaired : volume?.isHarmed && !isKnownBad;
     if (volume === undefined || isExempt || block.length === 0) continue;
-    if (hasDurably(volume, `${path}/containers/${id}`, block)) continue;
+    if (hasDurably(volume, `${path}/containers/${id}`, block, container.isCorrupt)) continue;
     yield `stores the row of block ${block.localId} of container ${id} before its bytes`;
   }
   for (const [key, row] of changesOf(batch, CONTAINERS)) {
