@@ -17,6 +17,8 @@ export interface Leadership {
   /** The level of the entries that are logged now. */
   readonly level: number;
   readonly voterClocks: VoterClocks;
+  /** See `MemberProbes.shortOfSpace`. */
+  readonly shortOfSpace: string | undefined;
   /**
    * Stamps commands. A service replaces it before its first await; the default is the wall clock.
    */
@@ -89,6 +91,10 @@ export class GroupLeader implements Leadership {
 
   get voterClocks(): VoterClocks {
     return this.probes.voterClocks;
+  }
+
+  get shortOfSpace(): string | undefined {
+    return this.probes.shortOfSpace;
   }
 
   /** Runs the service's `lead` beside the probes, until the leadership ends. */

@@ -32,6 +32,26 @@ test('each member is shown with its role, its health and its lag', async () => {
   assert.equal(group.probed, 'bcdefbcdef');
 });
 
+test('a lack of space counts unless a majority of the voters replies and has space', async () => {
+  const SHORT = { shortOfSpace: '/data' };
+  for (const [voters, replies, expected] of [
+    ['a', {}, []],
+    ['a', { a: SHORT }, ['/data']],
+    ['ab', { b: SHORT }, ['b']],
+    ['abc', { a: SHORT, e: SHORT }, []],
+    ['abc', { a: SHORT, b: UNKNOWN_CALL }, []],
+    ['abc', { b: DOWN, c: DOWN }, []],
+    ['abc', { b: SHORT, c: SHORT }, ['b', 'c']],
+    ['abc', { a: SHORT, c: DOWN }, ['a']],
+  ] as const) {
+    const group = new FakeGroup(voters, 'e');
+    Object.assign(group.replies, replies);
+    await group.leader.probes.probeAll();
+    const names = expected.map((id) => (id === '/data' ? id : `/data on ${nodeOf(id).address}`));
+    assert.equal(group.leader.shortOfSpace, names.join(' and in ') || undefined);
+  }
+});
+
 test('a member is behind after four seconds without an entry or a heartbeat', async () => {
   const group = new FakeGroup('abcd');
   const { probes } = group.leader;

@@ -15,6 +15,8 @@ export interface Probe {
   readonly appliedIndex: number;
   /** Why it cannot serve, if so. */
   readonly problem?: string | undefined;
+  /** The folders of its metadata, if their drives have space only for deletions. */
+  readonly shortOfSpace?: string | undefined;
 }
 
 /** The present time by the clocks of the other voters. */
@@ -38,6 +40,8 @@ interface Observation {
   /** Why the last probe failed. */
   failure: string | undefined;
   problem: string | undefined;
+  /** As of its last reply. A member that stops for lack of space keeps it. */
+  shortOfSpace?: string | undefined;
   /** Undefined until it has replied to this leader. */
   level: number | undefined;
   /** Its wall clock less this process's monotonic clock. */
@@ -112,6 +116,25 @@ export class MemberProbes {
       }
     }
     return { size, timesMs };
+  }
+
+  /**
+   * The folders of the voters that are short of space, unless a majority replies and has space.
+   * The group would then stop when those folders are full (spec: O-88c).
+   */
+  get shortOfSpace(): string | undefined {
+    const { nodeId, roster, own } = this.#deps;
+    const { voters } = roster();
+    const short: string[] = [];
+    let sound = 0;
+    for (const { id, address } of voters) {
+      const seen = id === nodeId ? undefined : this.#observations.get(id);
+      const folders = (id === nodeId ? own() : seen)?.shortOfSpace;
+      if (folders !== undefined)
+        short.push(voters.length > 1 ? `${folders} on ${address}` : folders);
+      else if (seen?.failure === undefined) sound++;
+    }
+    return short.length > 0 && 2 * sound <= voters.length ? short.join(' and in ') : undefined;
   }
 
   get states(): MemberState[] {
@@ -221,6 +244,7 @@ export class MemberProbes {
     const matchIndex = division.followerIndices.find(({ peerId }) => peerId === id)?.matchIndex;
     observation.failure = undefined;
     observation.problem = probe?.problem;
+    observation.shortOfSpace = probe?.shortOfSpace;
     observation.level = probe?.level ?? 1;
     observation.clock = probe && {
       offsetMs: probe.wallTimeMs - (sent.atMs + nowMs) / 2,

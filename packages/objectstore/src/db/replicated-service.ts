@@ -35,6 +35,8 @@ import { storageOf } from './storage.js';
 /** What a node gives its OM and its SCM. */
 export interface ServiceContext extends RepairContext {
   readonly stamps?: DatabaseOptions['stamps'];
+  /** See `Probe.shortOfSpace`. */
+  shortOfSpace?(): string | undefined;
 }
 
 /** A member that hangs is shown as it last was, so that the call ends in good time. */
@@ -301,6 +303,7 @@ export class ReplicatedService<CommandApi, QueryApi> {
       problem:
         division?.failure?.message ??
         (hasLeft ? 'it has left the group' : this.#repair.digests.dispute),
+      shortOfSpace: this.#context.shortOfSpace?.(),
     };
   }
 

@@ -31,8 +31,7 @@ import type { AuditLog } from './audit/audit-log.js';
 import { masterKeysOf } from './config/master-keys.js';
 import type { NodeOptions } from './config/options.js';
 import { type RaftRoleName, raftPropertiesFor } from './config/raft-properties.js';
-import { refusalOfUploads } from './metadata/limits.js';
-import { isIndispensable } from './metadata/wish.js';
+import { shortOfSpace } from './metadata/limits.js';
 import type { Platform } from './platform.js';
 import type { NodeDirectory } from './startup/node-file.js';
 import type { NodeRecord } from './startup/node-record.js';
@@ -108,12 +107,7 @@ export async function startOmRole(environment: RoleEnvironment): Promise<Service
       providerIo,
       audit: environment.audit?.record,
       refusalOfWrites: environment.refusalOfWrites,
-      // In a larger group another member takes over when this one stops. If the cluster is full,
-      // the drives of the other members are probably full too.
-      refusalOfUploads(raft, isClusterFull) {
-        const refusal = refusalOfUploads(mirror);
-        return refusal && (isClusterFull || isIndispensable({ raft })) ? refusal : undefined;
-      },
+      shortOfSpace: () => shortOfSpace(mirror),
     }),
   );
 }

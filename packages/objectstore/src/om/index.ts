@@ -58,8 +58,6 @@ export interface OmContext extends ServiceContext {
   readonly site?: SiteService | undefined;
   /** Why this member confirms no such command of a client now. */
   refusalOfWrites?(isUpload: boolean): Error | undefined;
-  /** Why this member begins no upload now. Those that have begun may still commit. */
-  refusalOfUploads?(raft: ServiceRole['raft'], isClusterFull: boolean): Error | undefined;
 }
 
 /** The calls for which background work makes way, although they may move no block. */
@@ -79,8 +77,7 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
   const isTimeInDoubt = (): boolean => leader?.time.doubt() !== undefined;
   const refusals: Refusals = {
     ofWrites: (isUpload) => context.refusalOfWrites?.(isUpload),
-    ofNewUploads: () =>
-      context.refusalOfUploads?.(service.raft, leader?.inline?.isClusterFull === true),
+    ofNewUploads: () => leader?.refusalOfUploads(),
   };
   const admitInline = (): string =>
     refusals.ofNewUploads() ? 'full' : (leader?.inline?.admit() ?? 'no-pipeline');

@@ -53,7 +53,7 @@ test('a restored index names the pack to which a block has moved since', async (
   deepEqual(await cluster.read(node, blocks[3]!), cluster.bytesOf(blocks[3]!));
 });
 
-test('a restore writes the second record of a block again before a row names it (O-3c)', async () => {
+test('a restore writes a second record again before a row names it (O-3c)', async () => {
   await using cluster = await Datanodes.start(1);
   const [node, pipeline] = [cluster.node(0), await cluster.pipeline()];
   for (let n = 0; n < 2; n++) await cluster.write(pipeline, 1, 4 * KIB);

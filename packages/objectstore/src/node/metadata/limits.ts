@@ -1,7 +1,7 @@
 /** What a node refuses, or reports, while the drives of its metadata are full or silent. */
 import type { Mirror } from '../../mirror/mirror.js';
 import type { Place } from '../../mirror/place.js';
-import { StoreError, withNextStep } from '../../model/errors.js';
+import { StoreError } from '../../model/errors.js';
 
 /** The paths of such places, if the node cannot do without them. */
 function neededAmong({ copies }: Mirror, isOut: (place: Place) => boolean): string | undefined {
@@ -9,13 +9,9 @@ function neededAmong({ copies }: Mirror, isOut: (place: Place) => boolean): stri
   return copies.voters.flatMap((place) => (isOut(place) ? place.path : [])).join(', ');
 }
 
-/** Leaves the last space to deletions (spec: O-88c). */
-export function refusalOfUploads(mirror: Mirror): StoreError | undefined {
-  const paths = neededAmong(mirror, ({ ballast }) => ballast.isShort);
-  if (paths === undefined) return undefined;
-  const what = `too little space is left for the metadata in ${paths}`;
-  return withNextStep('ClusterFull', what, 'Delete objects, or free space there');
-}
+/** The folders whose last space must be left to deletions (spec: O-88c). */
+export const shortOfSpace = (mirror: Mirror): string | undefined =>
+  neededAmong(mirror, ({ ballast }) => ballast.isShort);
 
 export function checkDrivesAnswer(mirror: Mirror): void {
   const paths = neededAmong(mirror, ({ drive }) => drive.isOverdue);

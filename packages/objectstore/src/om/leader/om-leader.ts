@@ -2,6 +2,7 @@ import { Scheduler } from '../../common/scheduler.js';
 import type { Leadership } from '../../db/group-leader.js';
 import type { ReplicatedService, ServiceContext } from '../../db/replicated-service.js';
 import type { NodeRef } from '../../model/blocks.js';
+import { withNextStep } from '../../model/errors.js';
 import { describeDoubt } from '../../rpc/api/clock-doubt.js';
 import type { ClockDoubt, OmCommands, OmQueries } from '../../rpc/api/om-api.js';
 import type { OmKeys } from '../../rpc/api/protection-api.js';
@@ -126,6 +127,14 @@ export class OmLeader {
 
   get hasEnded(): boolean {
     return this.#work.signal.aborted;
+  }
+
+  /** Why no upload may begin now. Those that have begun may still commit (spec: O-88c). */
+  refusalOfUploads(): Error | undefined {
+    const folders = this.hasEnded ? undefined : this.#deps.leadership.shortOfSpace;
+    if (folders === undefined) return undefined;
+    const what = `too little space is left for the metadata in ${folders}`;
+    return withNextStep('ClusterFull', what, 'Delete objects, or free space there');
   }
 
   /** Does the background work until the leadership ends. */

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { isStoreError } from '#src/model/errors.js';
 import type { StorageStatus } from '#src/rpc/api/scm-api.js';
-import { BUCKET } from './objects.js';
+import { VOLUME_BYTES } from '../world/volume.js';
+import { BUCKET, SMALL } from './objects.js';
 import { scripted } from './scripted.js';
 
 const allOpenWith =
@@ -145,5 +146,36 @@ scripted(
       for (const { containerId } of blocks) containers.add(containerId);
     }
     assert.ok(containers.size > 2, `the blocks are in ${containers.size} containers`);
+  },
+);
+
+scripted(
+  'a cluster refuses uploads while most of its metadata is short of space, and deletes (O-88c)',
+  { nodes: 3 },
+  async (cluster, ...nodes) => {
+    const { objects } = cluster;
+    await cluster.startAll();
+    await objects.fill('old');
+    const homes = nodes.map(({ machine }) => machine.home);
+    const isTaken = () =>
+      objects.put('new', SMALL).then(
+        () => true,
+        (error) => (isStoreError(error, 'ClusterFull') ? false : Promise.reject(error)),
+      );
+    // Each node is once the one that has space, so the leader is too.
+    for (const sound of homes) {
+      const [first, second] = homes.filter((home) => home !== sound);
+      first.availableBytes = 600_000;
+      await cluster.run.sleep(5000);
+      assert.ok(await isTaken());
+      second.availableBytes = 600_000;
+      await cluster.run.sleep(5000);
+      const reason = /too little space is left for the metadata in \S+ on \S+ and in \S+ on /;
+      await assert.rejects(cluster.store.put(BUCKET, 'empty', ''), reason);
+      await objects.delete('new');
+      for (const home of homes) home.availableBytes = VOLUME_BYTES;
+      await cluster.until('an upload', isTaken);
+    }
+    await objects.verify();
   },
 );
