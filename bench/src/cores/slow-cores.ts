@@ -74,7 +74,7 @@ const textOf = (path: string): string => unlessGone(() => readFileSync(path, 'la
 const wordsOf = (path: string): string[] => textOf(path).split(/\s+/).filter(Boolean);
 
 /** The ids of the threads of a process and of its descendants. */
-function threadsOf(pid: string): string[] {
+export function threadsOf(pid: string): string[] {
   return unlessGone(() => readdirSync(`/proc/${pid}/task`), []).flatMap((id) => [
     id,
     ...wordsOf(`/proc/${pid}/task/${id}/children`).flatMap(threadsOf),

@@ -17,7 +17,7 @@ import {
 import { flushPageCache, requireFreeSpace, retry } from '../store/workspace.js';
 import { BIG_MACHINE } from './library-model.js';
 import { busiestText, percent } from './report.js';
-import { idleMachines, type ModelUsage, SlowCores } from './slow-cores.js';
+import { idleMachines, type Machine, type ModelUsage, SlowCores, threadsOf } from './slow-cores.js';
 
 const CORES = 8;
 const SHARE = 0.1;
@@ -25,8 +25,10 @@ const SHARE = 0.1;
 const MINIO_WARM_SECONDS = 5;
 /** Each of the floor's processes compiles its own code. */
 const FLOOR_WARM_SECONDS = 15;
-/** Long enough for the gateway threads to start by themselves. */
+/** Long enough for the gateway threads to double once by themselves. */
 const STARTING_SECONDS = 5;
+/** Four doublings give eight threads. */
+const STARTING_ROUNDS = 4;
 const SECONDS = 10;
 const SPACE_BYTES = 25e9;
 
@@ -41,6 +43,27 @@ type Figures = Map<string, ModelUsage & { readonly rate: number }>;
 
 const storeOptions = ({ disk }: SettingsOptions) =>
   parseStoreOptions(['--directory', disk, '--replicas', '1']);
+
+/**
+ * Loads the slow node until it starts no further thread. A thread that began only during the
+ * measurement would run code that V8 has not compiled yet.
+ */
+async function startThreads(
+  machines: readonly Machine[],
+  run: (seconds: number) => Promise<unknown>,
+): Promise<void> {
+  const count = (): number => machines.flatMap(({ pid }) => threadsOf(`${pid}`)).length;
+  for (let round = 0; round < STARTING_ROUNDS; round++) {
+    const before = count();
+    {
+      using _slow = new SlowCores(SHARE, machines);
+      await run(STARTING_SECONDS);
+    }
+    if (count() <= before) return;
+    // The new threads load their code at full speed.
+    await run(2);
+  }
+}
 
 /** Adds the rows of one system to `figures`. GETs go round all keys of the PUTs' warm-up. */
 async function measure(
@@ -59,11 +82,8 @@ async function measure(
     run: (phase: string, seconds: number) => Promise<Timing>,
   ) => {
     step(`${name}: ${title}`);
-    if (name === 'Kontiki') {
-      // A thread that starts only when the node is slow must take part in the warm-up.
-      using _slow = new SlowCores(SHARE, machines);
-      await run('start', STARTING_SECONDS * scale);
-    }
+    if (name === 'Kontiki')
+      await startThreads(machines, (seconds) => run('start', seconds * scale));
     const seconds = {
       Kontiki: warmSeconds,
       MinIO: MINIO_WARM_SECONDS,
