@@ -73,8 +73,8 @@ const TESTED: readonly (readonly [Row, NamedTest])[] = [
     [
       'salvage: a pack is read whole or not at all',
       'datanode/start/index-restore.ts',
-      'files.readAll(paths.get(basename(path)) as string)',
-      'files.fs.readFile(paths.get(basename(path)) as string).then((one) => Buffer.from(one))',
+      'files.readAll(actual(path))',
+      'files.fs.readFile(actual(path)).then((one) => Buffer.from(one))',
     ],
     [OF_NODES, 'names the packs'],
   ],

@@ -20,8 +20,9 @@ export function stops(run: Run): Observer {
     onTick() {
       for (const [machine, stop] of stopping) {
         const isHung = machine.volumes.some(({ hungUntilMs }) => hungUntilMs > run.nowMs);
+        const isFrozen = [machine, ...machine.threads].some(({ process }) => process?.isFrozen);
         if (machine.process !== stop.process) stopping.delete(machine);
-        else if (isHung || machine.process?.isFrozen) stop.sinceMs = run.nowMs;
+        else if (isHung || isFrozen) stop.sinceMs = run.nowMs;
         else if (run.nowMs - stop.sinceMs > LIMIT_MS) {
           run.fail('stops', `${machine.host} has not ended its stop after ${LIMIT_MS} ms`);
         }
