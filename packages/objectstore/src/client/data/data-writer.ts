@@ -28,7 +28,8 @@ const LARGE_LEASES = { first: 2, most: 32 };
 /** A block is written while it arrives if its first bytes promise the rest within this time. */
 const SOON_MS = 1000;
 const SAMPLE_BYTES = 1024 * 1024;
-const ABORT_TIMEOUT_MS = 5000;
+/** `close` waits for the aborts of failed uploads, and so at most this long. */
+export const ABORT_TIMEOUT_MS = 5000;
 
 /** Splits a stream of bytes into blocks, and writes them. */
 export class DataWriter {

@@ -5,6 +5,7 @@
 import type { Socket } from 'node:net';
 import type { Logger, Runtime, Timer } from 'kontiki';
 import { Demand } from 'kontiki/internal';
+import { ABORT_TIMEOUT_MS } from '../../client/data/data-writer.js';
 import { within } from '../../common/time.js';
 import { messageOf } from '../../model/errors.js';
 import { durationText } from '../../model/text.js';
@@ -34,7 +35,7 @@ export interface ThreadPoolOptions extends Pick<ThreadLinkOptions, 'datanode'> {
 
 /** A start loads all the code, which takes long on a machine that is short of CPU. */
 const START_TIMEOUT_MS = 60_000;
-/** What a thread gets beyond `closeGraceMs`, and then again to exit. */
+/** What a thread gets beyond the time for its requests and their aborts, and then again to exit. */
 const CLOSE_MS = 3000;
 const MAX_PAUSE_CHECKS = 600;
 
@@ -101,7 +102,7 @@ export class ThreadPool {
     if (links.length === 0) return;
     const exited = Promise.all(links.map((link) => link.exited));
     for (const link of links) link.close();
-    await within(runtime, settings.closeGraceMs + CLOSE_MS, exited);
+    await within(runtime, settings.closeGraceMs + ABORT_TIMEOUT_MS + CLOSE_MS, exited);
     for (const link of links) link.end(new Error('it did not close in time'));
     await within(runtime, CLOSE_MS, exited);
   }

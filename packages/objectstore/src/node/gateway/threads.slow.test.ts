@@ -12,7 +12,8 @@ import { createCertificateAuthority } from 'kontiki/testing';
 import { overwriteReturnedBuffers } from '../../rpc/loans.test-support.js';
 import type { HttpClient } from '../../s3/test/http-client.test-support.js';
 import { eventually } from '../../s3/test/store.test-support.js';
-import { END } from './platform.js';
+import { machineThreads } from './machine-threads.js';
+import { END, type ThreadPlatform } from './platform.js';
 import {
   hasThreads,
   ON_THIS_THREAD,
@@ -227,6 +228,35 @@ describe('gateway threads', { skip: !hasThreads }, () => {
     await closed;
     assert.deepEqual(lines.map((line) => JSON.parse(line).key).sort(), ['a', 'b', 'c']);
     assert.equal(store.threads.size, 0);
+  });
+
+  it('get the time at a stop to give up an upload whose OM does not answer', async () => {
+    const real = machineThreads()!;
+    let lastCall = '';
+    const start: ThreadPlatform['start'] = (events) =>
+      real.start({
+        ...events,
+        onMessage(batch) {
+          const [, method] = /"(abortKey|openKey)\\?"/.exec(JSON.stringify(batch)) ?? [];
+          lastCall = method ?? lastCall;
+          if (method !== 'abortKey') events.onMessage(batch);
+        },
+      });
+    await using store = await startThreadedNode({
+      settings: { minThreads: 1, closeGraceMs: 10 },
+      platform: { start },
+    });
+    const headers = { ...UNSIGNED, 'content-length': `${10 * SOURCE.length}` };
+    using wire = await store.client.begin('PUT', '/bucket/key', { headers });
+    for (let n = 0; n < 3; n++) wire.socket.write(SOURCE);
+    await eventually('the open key', async () => lastCall === 'openKey');
+    wire.socket.destroy();
+    await eventually('its abort', async () => lastCall === 'abortKey');
+    await store.node.close();
+    assert.deepEqual(
+      store.log.filter((line) => line.startsWith('error')),
+      [],
+    );
   });
 
   it('do not start for a node of another release', async (t) => {
