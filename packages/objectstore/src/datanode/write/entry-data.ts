@@ -20,6 +20,10 @@ import { LogOrder } from './log-order.js';
  */
 export const COMMIT_MARKER = new Uint8Array(1);
 
+const AFTER_A_LOST_FETCH =
+  'That can follow a crash before the block was acknowledged. The SCM replaces the pipeline, and ' +
+  '`status` shows whether any data is missing';
+
 export interface EntryDataDependencies {
   readonly environment: Environment;
   readonly containers: ContainerSet;
@@ -222,7 +226,7 @@ export class EntryData {
       }
       if (runtime.clock.nowMs() >= deadlineMs) {
         const why = `no other member supplies ${nameOf(request)}: ${failures.join('; ')}`;
-        throw new StoreError('Unavailable', why);
+        throw new StoreError('Unavailable', `${why}. ${AFTER_A_LOST_FETCH}`);
       }
       await sleep(runtime, backoffMs(attempt), signal);
     }
