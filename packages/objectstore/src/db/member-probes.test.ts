@@ -34,7 +34,7 @@ test('each member is shown with its role, its health and its lag', async () => {
 
 test('a lack of space counts unless a majority of the voters replies and has space', async () => {
   const SHORT = { shortOfSpace: '/data' };
-  for (const [voters, replies, expected] of [
+  for (const [voters, replies, expected, rest = ''] of [
     ['a', {}, []],
     ['a', { a: SHORT }, ['/data']],
     ['ab', { b: SHORT }, ['b']],
@@ -42,13 +42,13 @@ test('a lack of space counts unless a majority of the voters replies and has spa
     ['abc', { a: SHORT, b: UNKNOWN_CALL }, []],
     ['abc', { b: DOWN, c: DOWN }, []],
     ['abc', { b: SHORT, c: SHORT }, ['b', 'c']],
-    ['abc', { a: SHORT, c: DOWN }, ['a']],
+    ['abc', { a: SHORT, c: DOWN }, ['a'], `, and ${nodeOf('c').address} does not answer`],
   ] as const) {
     const group = new FakeGroup(voters, 'e');
     Object.assign(group.replies, replies);
     await group.leader.probes.probeAll();
     const names = expected.map((id) => (id === '/data' ? id : `/data on ${nodeOf(id).address}`));
-    assert.equal(group.leader.shortOfSpace, names.join(' and in ') || undefined);
+    assert.equal(group.leader.shortOfSpace, names.join(' and in ') + rest || undefined);
   }
 });
 

@@ -120,21 +120,24 @@ export class MemberProbes {
 
   /**
    * The folders of the voters that are short of space, unless a majority replies and has space.
-   * The group would then stop when those folders are full (spec: O-88c).
+   * The group would then stop when those folders are full (spec: O-88c). The text goes on to name
+   * the voters that do not reply.
    */
   get shortOfSpace(): string | undefined {
     const { nodeId, roster, own } = this.#deps;
     const { voters } = roster();
     const short: string[] = [];
-    let sound = 0;
+    const silent: string[] = [];
     for (const { id, address } of voters) {
-      const seen = id === nodeId ? undefined : this.#observations.get(id);
-      const folders = (id === nodeId ? own() : seen)?.shortOfSpace;
-      if (folders !== undefined)
-        short.push(voters.length > 1 ? `${folders} on ${address}` : folders);
-      else if (seen?.failure === undefined) sound++;
+      const seen = id === nodeId ? undefined : this.#observationOf({ id, address });
+      const folders = (seen ?? own()).shortOfSpace;
+      const place = voters.length > 1 ? ` on ${address}` : '';
+      if (folders !== undefined) short.push(folders + place);
+      else if (seen?.failure !== undefined) silent.push(`, and ${address} does not answer`);
     }
-    return short.length > 0 && 2 * sound <= voters.length ? short.join(' and in ') : undefined;
+    const sound = voters.length - short.length - silent.length;
+    if (short.length === 0 || 2 * sound > voters.length) return undefined;
+    return short.join(' and in ') + silent.join('');
   }
 
   get states(): MemberState[] {

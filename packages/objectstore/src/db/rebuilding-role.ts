@@ -54,6 +54,10 @@ export class RebuildingRole implements ServiceRole {
     return this.#current().policy;
   }
 
+  get findings(): ServiceRole['findings'] {
+    return this.#current().findings;
+  }
+
   readonly handle: ControlHandler = (request) => {
     if (this.#rebuild === undefined) {
       // Another member can answer what this one failed to read.

@@ -138,7 +138,7 @@ export class NodeCore {
       onClaim: (claim) => this.#claims.receive(claim),
       onProbe: (args) => this.#links.watch.receive(args),
       findings: () =>
-        [this.#links, this.#work, this.#claims, this.#protection, audit].flatMap(
+        [this.#links, this.#work, this.#claims, this.#protection, roles.om, audit].flatMap(
           (one) => one?.findings ?? [],
         ),
     });

@@ -122,6 +122,9 @@ export async function startOm(context: OmContext): Promise<ServiceRole> {
   }
   return {
     raft: service.raft,
+    get findings() {
+      return leader?.findings;
+    },
     handle(request) {
       if (WITHOUT_LOG.has(request.method)) return handleWithoutLog(request);
       if (request.method !== 'probeMember') counters.requests.increment();

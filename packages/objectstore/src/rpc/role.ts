@@ -50,6 +50,8 @@ export interface Role {
 export interface ServiceRole extends Role {
   /** Of the SCM: the store's policy, as far as this member has applied the log. */
   readonly policy?: Redundancy | undefined;
+  /** Of the OM: what only its leader knows. */
+  readonly findings?: readonly Finding[] | undefined;
   readonly handle: ControlHandler;
 }
 

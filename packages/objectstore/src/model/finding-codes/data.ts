@@ -102,7 +102,8 @@ export const DATA_FINDINGS = {
     fields: [],
     meaning:
       'Too few datanodes or drives have free space, so uploads are refused. Reads and deletes ' +
-      'go on. With three replicas, uploads need two nodes with space.',
+      'go on. With three replicas, uploads need two nodes with space. The metadata needs space ' +
+      'on a majority of the members of the OM.',
     remedy:
       'Free disk space, or add nodes. By default, the space of a deleted key is reclaimed after ' +
       '15 minutes.',

@@ -2,7 +2,8 @@ import { Scheduler } from '../../common/scheduler.js';
 import type { Leadership } from '../../db/group-leader.js';
 import type { ReplicatedService, ServiceContext } from '../../db/replicated-service.js';
 import type { NodeRef } from '../../model/blocks.js';
-import { withNextStep } from '../../model/errors.js';
+import { type StoreError, withNextStep } from '../../model/errors.js';
+import { type Finding, finding } from '../../model/findings.js';
 import { describeDoubt } from '../../rpc/api/clock-doubt.js';
 import type { ClockDoubt, OmCommands, OmQueries } from '../../rpc/api/om-api.js';
 import type { OmKeys } from '../../rpc/api/protection-api.js';
@@ -59,6 +60,8 @@ export interface OmLeaderDependencies {
 
 const CALL_TIMEOUT_MS = 1500;
 const PROVIDER_INTERVAL_MS = 10_000;
+const SHORT_OF_SPACE = 'too little space is left for the metadata in';
+const FREE_SPACE = 'Free space there. Deleting objects helps only if they take up that drive';
 
 /** Work that changes carried rows rests while the store is a standby, or has retired. */
 function ifWritable(round: (work: Maintenance) => Promise<void>): typeof round {
@@ -130,11 +133,14 @@ export class OmLeader {
   }
 
   /** Why no upload may begin now. Those that have begun may still commit (spec: O-88c). */
-  refusalOfUploads(): Error | undefined {
-    const folders = this.hasEnded ? undefined : this.#deps.leadership.shortOfSpace;
-    if (folders === undefined) return undefined;
-    const what = `too little space is left for the metadata in ${folders}`;
-    return withNextStep('ClusterFull', what, 'Delete objects, or free space there');
+  refusalOfUploads(): StoreError | undefined {
+    const lack = this.#lackOfSpace();
+    return lack === undefined ? undefined : withNextStep('ClusterFull', lack, FREE_SPACE);
+  }
+
+  get findings(): Finding[] {
+    const lack = this.#lackOfSpace();
+    return lack ? [finding('ClusterFull', {}, `Uploads are refused: ${lack}`, FREE_SPACE)] : [];
   }
 
   /** Does the background work until the leadership ends. */
@@ -187,6 +193,11 @@ export class OmLeader {
       this.site?.run(),
     ]);
     await this.events?.ended();
+  }
+
+  #lackOfSpace(): string | undefined {
+    const folders = this.hasEnded ? undefined : this.#deps.leadership.shortOfSpace;
+    return folders && `${SHORT_OF_SPACE} ${folders}`;
   }
 
   #siteHost(): SiteHost {

@@ -172,6 +172,12 @@ scripted(
       await cluster.run.sleep(5000);
       const reason = /too little space is left for the metadata in \S+ on \S+ and in \S+ on /;
       await assert.rejects(cluster.store.put(BUCKET, 'empty', ''), reason);
+      const { findings } = await cluster.status();
+      const full = findings.filter(({ code }) => code === 'ClusterFull');
+      assert.match(
+        full.map(({ severity, what }) => `${severity} ${what}`).join(),
+        /^error Uploads/,
+      );
       await objects.delete('new');
       for (const home of homes) home.availableBytes = VOLUME_BYTES;
       await cluster.until('an upload', isTaken);
