@@ -40,6 +40,7 @@ export class Faults {
   async #run(): Promise<void> {
     while (!this.#stopped) {
       await sleep(500 + this.#random() * 2500);
+      await this.#noteLeader();
       const kind = this.#random();
       if (kind < 0.35) await this.#kill(1);
       else if (kind < 0.5) await this.#kill(2);
@@ -50,6 +51,13 @@ export class Faults {
 
   #note(event: string): void {
     this.events.push(`${new Date().toISOString().slice(11, 23)} ${event}`);
+  }
+
+  /** Whether a violation is Kontiki's or Ratis' depends on the member that led. */
+  async #noteLeader(): Promise<void> {
+    for (const [id, { ready, term }] of await this.#cluster.infos()) {
+      if (ready) this.#note(`${id} leads in term ${term}`);
+    }
   }
 
   #anyOf(ids: readonly string[]): string {
