@@ -136,6 +136,11 @@ const SECOND_DEFENCES: readonly Exception[] = [
     test: ['datanode/start/index-restore.io.test.ts', 'a block has moved since'],
   },
   {
+    mutant: 'sync datanode/start/index-restore.ts accessTo:',
+    reason: 'It takes a restore between a compaction that has failed and the next one.',
+    test: ['datanode/start/index-restore.io.test.ts', 'writes a second record again'],
+  },
+  {
     mutant: 'rule a repair trusts the SCM',
     reason: 'The examination waits for a new leader, and the proof is repeated before a deletion.',
     test: ['client/fsck/repair.test.ts', 'the SCM does not know'],
