@@ -14,6 +14,12 @@ export const UNREADABLE_RANK: Rank = [-0.5];
 /** Whether a group of this rank was read to its end, so that it has no entries beyond its rank. */
 export const isIntact = ([, canStart]: Rank): boolean => canStart === 1;
 
+/** The term and the index of the last entry of an intact group. */
+export const lastEntryOf = (rank: Rank): Rank => rank.slice(3, 5);
+
+/** False if the `raft-meta` of an intact group is older than its log. */
+export const knowsLastTerm = ([, , , last = 0, , current = 0]: Rank): boolean => current >= last;
+
 /** Collects the errors of a file system and of its open files. */
 function watched<Target extends object>(target: Target, errors: unknown[]): Target {
   return new Proxy(target, {
@@ -49,6 +55,32 @@ async function readRank(root: Root, unit: string): Promise<Rank> {
   const { term = 0, index = -1 } = end.value.last ?? {};
   const entries = segments.reduce((sum, segment) => sum + segment.entries, 0);
   return [1, Number(canStart), -problems.length, term, index, metadata?.term ?? 0, entries];
+}
+
+export const isSegment = (name: string): boolean => /\/current\/log_[^/]*$/.test(name);
+
+/** For reading only: the copy `rest`, with the segments of the copy `log` in place of its own. */
+export function withLogOf(log: Root, rest: Root): Root {
+  const inLog = (path: string): string => log.path + path.slice(rest.path.length);
+  const list: Root['fs']['list'] = async (folder) => {
+    const own = await rest.fs.list(folder);
+    if (!folder.endsWith('/current')) return own;
+    const isOfLog = ({ name }: { name: string }): boolean => isSegment(`${folder}/${name}`);
+    const segments = (await log.fs.list(inLog(folder))).filter(isOfLog);
+    return [...own.filter((entry) => !isOfLog(entry)), ...segments];
+  };
+  const fs = new Proxy(rest.fs, {
+    get(_, name) {
+      const method: unknown = Reflect.get(rest.fs, name);
+      if (typeof method !== 'function') return method;
+      if (name === 'list') return list;
+      return (path: string, ...more: unknown[]) =>
+        isSegment(path)
+          ? Reflect.get(log.fs, name).call(log.fs, inLog(path), ...more)
+          : method.call(rest.fs, path, ...more);
+    },
+  });
+  return { path: rest.path, fs };
 }
 
 /** Rejects with an error that says nothing about the files, such as EMFILE (spec: O-86e). */

@@ -1,5 +1,5 @@
 import { deepEqual, equal, rejects } from 'node:assert/strict';
-import { cpSync, readdirSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { NULL_LOGGER } from 'kontiki';
 import { filesOf } from '../db/engine/files.test-support.js';
@@ -20,9 +20,9 @@ async function setUp() {
   const [short, long] = [`${directory}/short`, `${directory}/long`];
   const longer = filesOf(`${long}/om/raft`);
   /** Resolves to the number of copies that are left. */
-  const run = async (codeFor: (reads: number) => string | undefined): Promise<number> => {
+  const run = async (codeFor: (reads: number) => string | undefined, file = '/log_inprogress') => {
     let reads = 0;
-    const isHit = (path: string) => path.startsWith(long) && path.includes('/log_inprogress');
+    const isHit = (path: string) => path.startsWith(long) && path.includes(file);
     const fs = failingReads(machineFileSystem(), (path) =>
       isHit(path) ? codeFor(reads++) : undefined,
     );
@@ -60,6 +60,25 @@ test('an unreadable log is kept aside three times, and then left in place (O-86e
   deepEqual(filesOf(`${bed.long}/om/raft`), bed.longer);
   equal(readdirSync(`${bed.long}/om`).length, 4);
 });
+
+for (const file of ['lineage', 'raft-meta']) {
+  for (const isZeroed of [false, true]) {
+    const how = isZeroed ? 'zeroed' : 'unreadable';
+    test(`the longer log wins although its ${file} is ${how} (O-86f)`, async () => {
+      await using bed = await setUp();
+      const [group] = readdirSync(`${bed.long}/om/raft`).filter((name) => name.includes('-'));
+      const [short, long] = [bed.short, bed.long].map((copy) => `${copy}/om/raft/${group}/current`);
+      // A current copy has the same term, also if its log has lost its end.
+      cpSync(`${long}/raft-meta`, `${short}/raft-meta`);
+      const segmentsOf = (folder) => [...filesOf(folder)].filter(([name]) => /log_/.test(name));
+      const longer = segmentsOf(long);
+      if (isZeroed) writeFileSync(`${long}/${file}`, Buffer.alloc(512));
+      equal(await bed.run(() => (isZeroed ? undefined : 'EIO'), `/current/${file}`), 2);
+      deepEqual(segmentsOf(short), longer);
+      deepEqual(filesOf(long), filesOf(short));
+    });
+  }
+}
 
 test('one read error does not make the longer log lose (O-86e)', async () => {
   await using bed = await setUp();

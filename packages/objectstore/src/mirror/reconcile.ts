@@ -6,13 +6,23 @@
  * other file, is taken from the copy in which it is intact and has come furthest. The databases are
  * left to `MirroredRows`, which compares them as it opens them.
  *
- * A damaged log may be longer than the intact one that replaces it, so it is kept (spec: O-86e).
+ * A damaged log may be longer than the intact one that replaces it, so it is kept (spec: O-86e). If
+ * only the other files of its group are damaged, a longer log is used (spec: O-86f).
  */
 import type { Logger } from 'kontiki';
 import { basename, dirname, isWithin } from 'kontiki/internal';
 import { isProcessError } from '../drive/errors.js';
 import type { Copies } from './copies.js';
-import { isIntact, type Rank, rankOfGroup, UNREADABLE_RANK } from './group-rank.js';
+import {
+  isIntact,
+  isSegment,
+  knowsLastTerm,
+  lastEntryOf,
+  type Rank,
+  rankOfGroup,
+  UNREADABLE_RANK,
+  withLogOf,
+} from './group-rank.js';
 import type { Place } from './place.js';
 import { InterruptedChange } from './shortfall.js';
 import {
@@ -75,10 +85,17 @@ function differences(trees: readonly Tree[]): Set<string> {
   return new Set([...names].filter(differs).map(unitOf));
 }
 
+interface Ranked {
+  readonly place: Place;
+  readonly rank: Rank;
+}
+
 class Comparison {
   readonly trees = new Map<Place, Tree>();
   /** By copy: its damaged groups that lose, and may have more entries than the winner. */
   readonly damaged = new Map<Place, string[]>();
+  /** By group: the damaged copy whose log segments replace those of the best one. */
+  readonly #longerLogs = new Map<string, Place>();
   readonly #copies: Copies;
   readonly #hasRecord: HasRecord;
   readonly #isStartup: boolean;
@@ -115,16 +132,42 @@ class Comparison {
         return new Map();
       }
       best.set(unit, first?.place as Place);
-      for (const { place, rank } of ranked.slice(1)) {
-        if (isIntact(rank) || !this.#hasLog(place, unit)) continue;
-        this.damaged.set(place, [...(this.damaged.get(place) ?? []), unit]);
-      }
+      if (first !== undefined) await this.#examineDamaged(unit, first, ranked.slice(1));
     }
     return best;
   }
 
+  /**
+   * A log whose last sector reads as zeros passes for intact, so the winner may lack entries that
+   * a damaged group still has.
+   */
+  async #examineDamaged(unit: string, winner: Ranked, losers: readonly Ranked[]): Promise<void> {
+    let highest = winner.rank;
+    for (const { place, rank } of losers) {
+      if (isIntact(rank) || !this.#hasLog(place, unit)) continue;
+      this.damaged.set(place, [...(this.damaged.get(place) ?? []), unit]);
+      const tree = [...this.treeOf(place)];
+      const isLost = tree.some(
+        ([name, kind]) => kind === UNREADABLE && isWithin(name, unit) && isSegment(name),
+      );
+      if (!this.#isStartup || isLost || !isIntact(highest)) continue;
+      const joined = await rankOfGroup(withLogOf(place, winner.place), unit);
+      if (!isIntact(joined) || !knowsLastTerm(joined)) continue;
+      if (compare(lastEntryOf(joined), lastEntryOf(highest)) <= 0) continue;
+      highest = joined;
+      this.#longerLogs.set(unit, place);
+    }
+  }
+
+  /** The copy that has the right version of a name in a unit that differs. */
+  sourceOf(name: string, best: ReadonlyMap<string, Place>): Place | undefined {
+    const unit = unitOf(name);
+    return (isSegment(name) ? this.#longerLogs.get(unit) : undefined) ?? best.get(unit);
+  }
+
   #runAgain(hasDigests: boolean): Promise<Map<string, Place>> {
     this.damaged.clear();
+    this.#longerLogs.clear();
     return this.run(hasDigests);
   }
 
@@ -144,8 +187,8 @@ class Comparison {
   /** What each copy should have, if `place` has the units that do not differ. */
   merged(place: Place, best: ReadonlyMap<string, Place>): Tree {
     const entries = [...this.treeOf(place)].filter(([name]) => !best.has(unitOf(name)));
-    for (const [unit, source] of best) {
-      entries.push(...[...this.treeOf(source)].filter(([name]) => unitOf(name) === unit));
+    for (const [source, tree] of this.trees) {
+      entries.push(...[...tree].filter(([name]) => this.sourceOf(name, best) === source));
     }
     return new Map(entries.sort(([a], [b]) => (a < b ? -1 : 1)));
   }
@@ -196,7 +239,7 @@ export async function reconcile(
     const best = await comparison.run(true);
     if (best.size === 0) return;
     const { members } = copies;
-    const sourceOf = (name: string): Place => best.get(unitOf(name)) as Place;
+    const sourceOf = (name: string): Place => comparison.sourceOf(name, best) as Place;
     await copies.onEach(async (place) => {
       const kept = await namesToKeep(place, comparison.damaged.get(place) ?? []);
       const trees = [comparison.treeOf(place), comparison.merged(place, best)] as const;

@@ -16,7 +16,10 @@ export interface ReadableLog {
   readonly problem: string | undefined;
 }
 
-/** `copies` are the folders of the same log in each copy, which are read only if it is damaged. */
+/**
+ * `copies` are the folders of the same log in each copy. A log whose last sector reads as zeros
+ * passes for intact, so a copy that has its last entry also supplies the entries after that one.
+ */
 export async function readLog(
   fileSystem: VirtualFileSystem,
   path: string,
@@ -32,16 +35,30 @@ export async function readLog(
     lastIndex = Math.max(lastIndex, entry.index);
   };
   if (typeof whole !== 'string') whole.forEach(add);
-  for (const folder of problem === undefined ? [] : copies.paths) {
-    const names = await namesIn(copies.files.fs, `${folder}/current`).catch((error) => {
-      if (!isUnreadable(error)) throw error;
-      copies.files.note(folder, `cannot be read (${messageOf(error)})`);
-    });
-    for (const name of names?.filter((one) => one.startsWith('log_')) ?? []) {
-      salvageSegment(name, await copies.files.readAll(`${folder}/current/${name}`)).forEach(add);
+  const ownLastIndex = lastIndex;
+  for (const folder of copies.paths) {
+    const found = await salvageLog(copies.files, folder);
+    const last = problem === undefined ? entries.get(lastIndex) : undefined;
+    if (problem !== undefined) found.forEach(add);
+    else if (found.some(({ index, term }) => index === last?.index && term === last.term)) {
+      found.filter(({ index }) => index > lastIndex).forEach(add);
     }
   }
-  return { path, entries, lastIndex, problem };
+  const isCut = problem === undefined && lastIndex > ownLastIndex;
+  const cut = isCut ? `only another copy has its entries after ${ownLastIndex}` : undefined;
+  return { path, entries, lastIndex, problem: problem ?? cut };
+}
+
+async function salvageLog(files: DamagedFiles, folder: string): Promise<StoredEntry[]> {
+  const names = await namesIn(files.fs, `${folder}/current`).catch((error) => {
+    if (!isUnreadable(error)) throw error;
+    files.note(folder, `cannot be read (${messageOf(error)})`);
+  });
+  const segments: StoredEntry[][] = [];
+  for (const name of names?.filter((one) => one.startsWith('log_')) ?? []) {
+    segments.push(salvageSegment(name, await files.readAll(`${folder}/current/${name}`)));
+  }
+  return segments.flat();
 }
 
 /** The entries, or why they cannot be read. */
