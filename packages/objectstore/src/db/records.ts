@@ -2,6 +2,7 @@
  * The stored form of a row: the CRC-32C of key and JSON text in eight hex digits, then that text.
  * LevelDB itself can return wrong bytes without an error.
  */
+import { isOutOfSpace } from '../drive/errors.js';
 import { crc32c } from '../model/crc.js';
 import { messageOf, StoreError } from '../model/errors.js';
 import { hex32 } from './keys.js';
@@ -61,11 +62,19 @@ const AFTER_KILL =
   'Its drive has not failed, and the commands `start` and `server` restart the node by ' +
   'themselves. Find out what has killed that process, such as a lack of memory';
 
+const WITHOUT_SPACE =
+  'Free space on its disk. The commands `start` and `server` then restart the node by themselves';
+
+function nextStepAfter(cause: unknown): string {
+  if (cause instanceof Error && 'isKilled' in cause && cause.isKilled === true) return AFTER_KILL;
+  if (isOutOfSpace(cause)) return WITHOUT_SPACE;
+  return `${remedyFor(messageOf(cause))}, then restart the node`;
+}
+
 /** Any failure of a database's engine or files, as a DatabaseError. */
 export function unavailable(where: string, cause: unknown): DatabaseError {
   if (cause instanceof DatabaseError) return cause;
-  const isKilled = cause instanceof Error && 'isKilled' in cause && cause.isKilled === true;
-  const next = isKilled ? AFTER_KILL : `${remedyFor(messageOf(cause))}, then restart the node`;
+  const next = nextStepAfter(cause);
   const problem = `the database ${where} failed: ${messageOf(cause)}`;
   const details = { problem, next };
   return new DatabaseError('Unavailable', `${problem}. ${next}`, { cause, details });
