@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { MemberKind } from '../members.js';
 import { MixedCluster } from '../mixed-cluster.js';
 import { type Exchange, messagesOf } from './exchange.js';
+import type { Value } from './messages.js';
 import { valueAt } from './normal-form.js';
 import { RecordingProxy } from './recording-proxy.js';
 import { BETWEEN, ledTerms } from './server-calls.js';
@@ -76,6 +77,21 @@ function hasHeartbeat({ method, events }: Exchange, phase: string): boolean {
   );
   const later = sent < 0 ? [] : events.slice(sent);
   return later.some((event) => event.kind === 'message' && event.side === 'server');
+}
+
+/** In these phases, the leader sends each new entry to both followers at once. */
+const WITH_BOTH: readonly string[] = ['election', 'writes', 'transfer', 'write to the next leader'];
+
+/** Whether the other follower had already confirmed an entry when this one was sent it. */
+function hasLateEntry({ method, events }: Exchange): boolean {
+  if (method !== 'appendEntries') return false;
+  return events.some((event) => {
+    if (event.kind !== 'message' || !WITH_BOTH.includes(event.phase)) return false;
+    const [first] = (valueAt(event.value, 'entries') ?? []) as readonly Value[];
+    const committed = Number(valueAt(event.value, 'leaderCommit') ?? 0);
+    // Messages omit 0, so the entry 0 has no index and is never late.
+    return first !== undefined && committed >= Number(valueAt(first, 'index'));
+  });
 }
 
 /** False while a snapshot is sent. */
@@ -249,6 +265,8 @@ async function runOnce(kinds: readonly MemberKind[]): Promise<ServerRun> {
       .flatMap((exchange) => messagesOf(exchange, 'client').map((request) => ({ request }))),
   );
   if (led.length !== LEADERS) throw new DisturbedError(`there were leaders in terms ${led.join()}`);
+  const late = proxy.exchanges.find(hasLateEntry);
+  if (late) throw new DisturbedError(`${late.server} was sent an entry that was already committed`);
   await proxy.close();
   const { uuid } = cluster.group.groupId;
   const names = new Map([
