@@ -3,6 +3,7 @@ import { RESTORE_ADVICE } from '#src/db/records.js';
 import type { ClusterStatus, NodeStatus } from '#src/index.js';
 import { messageOf } from '#src/model/errors.js';
 import { restoreNode } from '#src/node/recovery/restore.js';
+import { NEW_NODE_ADVICE } from '#src/node/recovery/restore-messages.js';
 import { followAdvice } from './advice.js';
 import { whileDown } from './faults/fault.js';
 import { joinFlags, prepareJoiner, restoreRequest, wipe } from './operator.js';
@@ -102,6 +103,7 @@ export class Repairs {
     const { result, error } = (await machine.command((one) => restoreNode(one, request))) ?? {};
     this.#tell(`runs restore on ${machine.host}: ${result?.action ?? error?.message}`);
     machine.failures = 0;
+    if (error?.message.includes(NEW_NODE_ADVICE)) return wipe(run, machine);
     if (result === undefined || result.action === 'none') return;
     if (result.action === 'new-cluster') {
       run.fail('one history', `a restore on ${machine.host} founds a cluster beside a running one`);

@@ -48,12 +48,25 @@ export function survivorWarning(others: readonly string[]): string {
   return `${what}. Start those nodes or run \`recover\` on one, and then repeat this command`;
 }
 
+const LOST_INDEX = 'the block index of this node is missing or corrupt';
+
+export const NEW_NODE_ADVICE =
+  'If all of its disks are lost, the node has no blocks left. Move its --dir aside, and start it ' +
+  'with empty folders and --join. It then joins as a new node';
+
 export function noIndex(disks: readonly string[]): StoreError {
-  const what = 'the block index of this node is missing or corrupt';
-  const why =
-    disks.length === 0
-      ? 'no --disk was named'
-      : `there is no usable backup of it on ${disks.join(', ')}`;
+  const why = `there is no usable backup of it on ${disks.join(', ')}`;
   const next = 'Name every --disk of the node. If the store has other nodes, bring them up first';
-  return new StoreError('InvalidArgument', `${what}, and ${why}. ${next}`);
+  return new StoreError('InvalidArgument', `${LOST_INDEX}, and ${why}. ${next}`);
+}
+
+/** Only a disk knows the id of the index. With another id, unmounted disks could not return. */
+export function noDisks(named: readonly string[], hasOthers: boolean): StoreError {
+  const why =
+    named.length === 0 ? 'no --disk was named' : `there is no data on ${named.join(', ')}`;
+  const otherwise = hasOthers
+    ? NEW_NODE_ADVICE
+    : 'If the store has other nodes, bring them up first';
+  const next = `Mount and name every --disk of the node. ${otherwise}`;
+  return new StoreError('InvalidArgument', `${LOST_INDEX}, and ${why}. ${next}`);
 }

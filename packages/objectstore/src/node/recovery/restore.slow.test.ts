@@ -1,6 +1,6 @@
 /** A plain `restore`, and a start without a directory, keep all that is intact (O-90, O-91). */
 import assert from 'node:assert/strict';
-import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { createTlsIssuer } from 'kontiki/testing';
@@ -73,6 +73,32 @@ test('an intact node is left alone, and a lost block index is restored alone', a
   assert.equal(node.clusterId, clusterId);
   await check(node.client);
   await assert.rejects(node.client.createBucket('late'), { reason: 'BucketExists' });
+});
+
+test('a node that has lost its block index and all disks is told to join as a new one', async () => {
+  await using nodes = await store(3);
+  const [{ client }] = await nodes.form();
+  const check = await fill(client, 'early');
+  await nodes.stop(2);
+  await wipe(nodes.pathOf(2, 'datanode/index'));
+  await wipe(nodes.diskOf(2));
+  await mkdir(nodes.diskOf(2));
+  await assert.rejects(nodes.restore(2), /no data on .*-disk\. Mount .* --dir aside.* --join/);
+  await rename(nodes.directoryOf(2), `${nodes.directoryOf(2)}-former`);
+  await check((await nodes.start(2, { join: [nodes.addresses[0]!] })).client);
+});
+
+test('a single node gets no empty block index while its disk may only be unmounted', async () => {
+  await using nodes = await store(1);
+  await fill((await nodes.start(0)).client, 'early');
+  await nodes.stop(0);
+  await wipe(nodes.pathOf(0, 'datanode/index'));
+  const mountPoint = `${nodes.diskOf(0)}-unmounted`;
+  await mkdir(mountPoint);
+  await assert.rejects(
+    nodes.restore(0, { disks: [mountPoint] }),
+    /no data on .*-unmounted.* first$/,
+  );
 });
 
 test('a lost database is rebuilt from its log, and a lost log costs no database', async () => {

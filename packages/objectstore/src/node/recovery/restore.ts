@@ -29,6 +29,7 @@ import { type ReadableLog, reachOf } from './readable-log.js';
 import { findRemains, noBackup, type Remains } from './remains.js';
 import {
   hasSurvived,
+  noDisks,
   noIndex,
   othersAreDown,
   survivorWarning,
@@ -351,7 +352,8 @@ class Restore {
     }
     if (index === 'empty') {
       const hasSource = hasOthers || (scm !== undefined && (await this.#staging.hasShards(scm)));
-      if (!hasSource || disks.owner === undefined) throw noIndex(disks.paths);
+      if (disks.owner === undefined) throw noDisks(this.#request.disks ?? [], hasOthers);
+      if (!hasSource) throw noIndex(disks.paths);
       const source = hasOthers ? 'the other nodes supply the blocks' : 'their trailers fill it';
       const kept = `The files on the disks are kept, and ${source}`;
       this.#warn(`there is no usable backup of the block index, so it begins empty. ${kept}`);
