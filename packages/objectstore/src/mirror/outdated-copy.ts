@@ -78,6 +78,7 @@ export async function discardOutdated(place: Place, history: readonly number[]):
     await place.check();
     // What a crash leaves must not pass for a node's directory.
     await fs.removeTree(join(folder, 'node.json'));
+    await fs.syncDirectory(folder);
     for (const one of names) await fs.removeTree(join(folder, one));
     await fs.removeTree(folder);
   }

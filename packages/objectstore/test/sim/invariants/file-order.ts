@@ -152,6 +152,9 @@ export function awaitedLogs(run: Run): Observer {
     onRemoval({ machine, volume, path }) {
       const [, role] = /^(.*\/(?:om|scm))\/awaits-log$/.exec(path) ?? [];
       if (role === undefined || machine.locate(machine.metadata)[0] !== volume) return;
+      // No node starts on an outdated copy that is being discarded, once its record is gone.
+      const isOutdated = role.includes('/copy.outdated-');
+      if (isOutdated && !volume.tree.findDurable(`${posix.dirname(role)}/node.json`)) return;
       const isLog = ([name]: readonly [string, unknown]): boolean =>
         name.startsWith(`${role}/raft/`) &&
         name.includes('/current/') &&
