@@ -79,7 +79,16 @@ function tasksOf(
     const ids = readdirSync(`${disk}/containers`).map(Number);
     return `${disk}/containers/${ids.sort((a, b) => a - b)[container]}`;
   };
-  const packs = () => readdirSync(`${disk}/containers`, { recursive: true }).sort().join();
+  const packs = (): string => {
+    try {
+      return readdirSync(`${disk}/containers`, { recursive: true }).sort().join();
+    } catch (error) {
+      // The node has removed the folder of an empty container during the listing.
+      const { code, path } = error as NodeJS.ErrnoException;
+      if (code !== 'ENOENT' || path === `${disk}/containers`) throw error;
+      return packs();
+    }
+  };
   const untilChange = async (cause: () => Promise<unknown>): Promise<void> => {
     const before = packs();
     await cause();
