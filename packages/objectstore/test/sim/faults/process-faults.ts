@@ -1,5 +1,6 @@
 /** Nodes that die, stop or stand still, and clocks that jump. */
 import type { Machine } from '../world/machine.js';
+import { outlasts } from '../world/places.js';
 import { anyEnd, type Fault, type FaultContext, whileDown } from './fault.js';
 import { atGroup, atStep } from './steps.js';
 
@@ -104,8 +105,12 @@ async function loseDriveInFirstStart(context: FaultContext): Promise<void> {
   if (!(await atStep(context, machine, /./, random.pick([150, 400, 1500]) as number))) return;
   const volume = random.pick(random.chance(50) ? machine.blockVolumes : machine.disks.slice(0, 1));
   if (volume === undefined) return;
-  tell(`${machine.host} dies in its first start, and ${volume.name} is replaced`);
+  tell(`${machine.host} dies in its first start`);
   await whileDown([machine], anyEnd(random), () => {
+    // The step may come after the startup, when another fault has left only this copy.
+    const isSecondFault = machine.volumes.some((one) => one !== volume && one.isHarmed);
+    if (isSecondFault && machine.isMember !== undefined && !outlasts(machine, [volume])) return;
+    tell(`${volume.name} is replaced`);
     run.tolerance.harm(machine, [volume], () => volume.wipe());
     volume.hasLostMetadata = true;
   });
