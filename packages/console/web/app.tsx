@@ -1,5 +1,5 @@
 import type { ComponentType } from 'preact';
-import { useEffect, useRef } from 'preact/hooks';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { ConsoleInfo, SessionInfo } from '../src/api/common.js';
 import { bearer, useResource } from './api.js';
 import { Empty, IconButton, Loaded, Name } from './components/basics.js';
@@ -167,8 +167,8 @@ function Shell({ kind, session }: ConsoleInfo & { session: SessionInfo }) {
   const Page = active?.pages[name];
   const main = useRef<HTMLElement>(null);
   const place = `${name}?${params}`;
-  // A new page takes the focus.
-  useEffect(() => {
+  // A new page takes the focus before it is shown, so that it cannot take it from a field later.
+  useLayoutEffect(() => {
     main.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
   }, [place]);
