@@ -1,6 +1,7 @@
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeRuntime, type RpcTransport, type StreamListener } from 'kontiki';
+import { eventually } from 'kontiki/testing';
 import { encodeResponse } from '../../proto/datanode-response.js';
 import { Command, type DatanodeRequest, Result } from '../../proto/datanode-types.js';
 import { ReadConnections } from './read-connections.js';
@@ -29,7 +30,12 @@ function setUp(timeoutMs = 60_000) {
     const response = encodeResponse({ ...request, traceId }, { result: Result.NO_SUCH_BLOCK });
     streams[at]?.listener.onMessage(response);
   };
-  return { streams, call, reply };
+  const read = (signal: AbortSignal) =>
+    connections
+      .to({ id: 'n1', address: '127.0.0.1:9800' })
+      .stream({ ...request, traceId: '' }, signal)
+      .next();
+  return { streams, call, read, reply };
 }
 
 test('a call that is in flight when its connection moves gets its reply there', async () => {
@@ -54,6 +60,34 @@ test('a call fails at once if the stream that it was sent on breaks after a move
   streams[0]?.listener.onEnd({ code: 14, message: 'connection lost', metadata: {} });
   await rejects(before, { reason: 'Unavailable', message: /connection lost/ });
   equal(streams.length, 1);
+});
+
+async function abortedRead(read: (signal: AbortSignal) => Promise<unknown>): Promise<void> {
+  const controller = new AbortController();
+  const reading = read(controller.signal);
+  controller.abort(new Error('no patience'));
+  await rejects(reading, /no patience/);
+}
+
+test('a silent connection is replaced although each reader gives up before the timeout', async () => {
+  const { streams, read } = setUp(20);
+  await abortedRead(read);
+  await eventually('the end of the stream', () => streams[0]?.events.includes('cancel'));
+  await abortedRead(read);
+  deepEqual(
+    streams.map(({ channel }) => channel),
+    [0, 1],
+  );
+});
+
+test('the stream of an aborted read ends with its next reply, and the connection stays', async () => {
+  const { streams, read, reply } = setUp();
+  await abortedRead(read);
+  reply(0, '1');
+  deepEqual(streams[0]?.events, ['send', 'halfClose', 'cancel']);
+  await abortedRead(read);
+  reply(1, '2');
+  equal(streams[1]?.channel, 0);
 });
 
 test('after one connection was silent, the idle ones are replaced', async () => {

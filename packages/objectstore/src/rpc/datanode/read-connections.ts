@@ -165,6 +165,7 @@ class ReadConnection {
       },
     };
     const stream = this.channel.openStream(READ_SERVICE_PATH, listener, { pool: this.#pool });
+    let isWaiting = false;
     this.#ownStreams++;
     addAbortListener(signal, wake);
     try {
@@ -181,15 +182,22 @@ class ReadConnection {
           await new Promise<void>((resolve) => {
             onInput = resolve;
           });
-          stallWatch.end();
+          isWaiting = queue.length === 0 && ending === undefined;
+          if (!isWaiting) stallWatch.end();
         } else if (ending.failure === undefined) return;
         else throw this.#unreachable(ending.failure);
       }
     } finally {
       this.#ownStreams--;
       removeAbortListener(signal, wake);
-      stallWatch.cancel();
-      stream.cancel();
+      onInput = (): void => {
+        onInput = (): void => undefined;
+        stallWatch.cancel();
+        stream.cancel();
+      };
+      // An aborted read goes on waiting for its reply. Readers that all give up before the timeout
+      // would otherwise use a silent connection for ever.
+      if (!isWaiting) onInput();
     }
   }
 
