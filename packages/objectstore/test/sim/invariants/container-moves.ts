@@ -63,7 +63,9 @@ export function containerMoves(run: Run): Observer {
       const row = id === undefined ? undefined : rowOf(machine, id);
       const failedAtMs = givenUp.get(machine.process ?? run)?.get(row?.diskId) ?? run.nowMs;
       const isCompacted = row?.state === 'closed' && findDisk(machine, row.diskId)?.[0] === volume;
-      if (isCompacted && path.endsWith('.pack') && run.nowMs - failedAtMs > NOTICED_WITHIN_MS) {
+      // A removal that a drive received before it hung takes effect when the hang ends.
+      const lateMs = run.nowMs - Math.max(failedAtMs, volume.hungUntilMs);
+      if (isCompacted && path.endsWith('.pack') && lateMs > NOTICED_WITHIN_MS) {
         fail(machine, `removes ${path} from a disk that it has given up`);
       }
       if (row?.state !== 'closed' || row.replacedDiskId === undefined) return;

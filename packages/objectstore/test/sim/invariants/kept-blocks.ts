@@ -17,7 +17,9 @@ function canRestore(machine: Machine, block: Block): boolean {
   if (length !== bytes.length || chunks.some(({ checksums }) => checksums.length === 0)) {
     return false;
   }
-  return replicasAmong(copiesOf(block, [...machine.mounts.values()])).length > 0;
+  // A plan names a block whose reads fail, and the repair is then refused (O-29g).
+  const readable = [...machine.mounts.values()].filter(({ faults }) => faults.size === 0);
+  return replicasAmong(copiesOf(block, readable)).length > 0;
 }
 
 /** The operator gives up the folders that a refusal names, which would excuse such a loss. */
