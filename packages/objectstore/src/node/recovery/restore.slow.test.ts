@@ -75,7 +75,7 @@ test('an intact node is left alone, and a lost block index is restored alone', a
   await assert.rejects(node.client.createBucket('late'), { reason: 'BucketExists' });
 });
 
-test('a node that has lost its block index and all disks is told to join as a new one', async () => {
+test('a node without its block index and any disk is told to join as a new one', async () => {
   await using nodes = await store(3);
   const [{ client }] = await nodes.form();
   const check = await fill(client, 'early');
@@ -88,7 +88,7 @@ test('a node that has lost its block index and all disks is told to join as a ne
   await check((await nodes.start(2, { join: [nodes.addresses[0]!] })).client);
 });
 
-test('a single node gets no empty block index while its disk may only be unmounted', async () => {
+test('a single node gets no empty block index while its disk may be unmounted', async () => {
   await using nodes = await store(1);
   await fill((await nodes.start(0)).client, 'early');
   await nodes.stop(0);

@@ -69,7 +69,7 @@ async function abortedRead(read: (signal: AbortSignal) => Promise<unknown>): Pro
   await rejects(reading, /no patience/);
 }
 
-test('a silent connection is replaced although each reader gives up before the timeout', async () => {
+test('a silent connection is replaced although each reader gives up early', async () => {
   const { streams, read } = setUp(20);
   await abortedRead(read);
   await eventually('the end of the stream', () => streams[0]?.events.includes('cancel'));
@@ -80,7 +80,7 @@ test('a silent connection is replaced although each reader gives up before the t
   );
 });
 
-test('the stream of an aborted read ends with its next reply, and the connection stays', async () => {
+test('an aborted read ends with its next reply, and the connection stays', async () => {
   const { streams, read, reply } = setUp();
   await abortedRead(read);
   reply(0, '1');
