@@ -227,14 +227,15 @@ export class Upkeep {
       await this.#attempt(place, () => this.#fill(place));
       this.target = undefined;
     }
-    // A copy that is not chosen stays in use until all that are chosen are there.
-    if (chosen.every((place) => copies.members.includes(place))) {
-      for (const place of copies.members.filter((one) => !chosen.includes(one))) {
-        await copies.retire(place);
-        await this.#attempt(place, () => claim(this.#context, place));
-      }
-      await this.#enlist(candidates.map(({ place }) => place));
+    // A copy that is not chosen stays in use unless all that are chosen are there. One of those may
+    // fail while an earlier copy is being retired.
+    const isComplete = (): boolean => chosen.every((place) => copies.members.includes(place));
+    for (const place of copies.members.filter((one) => !chosen.includes(one))) {
+      if (!isComplete()) break;
+      await copies.retire(place);
+      await this.#attempt(place, () => claim(this.#context, place));
     }
+    if (isComplete()) await this.#enlist(candidates.map(({ place }) => place));
     await this.#discardReplaced();
   }
 
