@@ -253,7 +253,7 @@ export class Datanode implements DatanodeRole {
   }
 
   get lastingDisks(): readonly Disk[] {
-    return this.#containers.disks.lasting.filter(({ isEmptying }) => !isEmptying);
+    return this.#containers.disks.all.filter(({ mayHoldMetadata }) => mayHoldMetadata);
   }
 
   get parity(): DatanodeRole['parity'] {

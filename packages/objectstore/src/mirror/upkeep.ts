@@ -23,7 +23,7 @@ import { digestsOf, verifyTables } from './verification.js';
 /** What the node wants of its mirror. */
 export interface Wish {
   readonly copies: number;
-  /** The disks that take new data. */
+  /** The disks that take new data, or would if they had space. */
   readonly disks: readonly { readonly path: string; readonly freeBytes: number }[];
 }
 

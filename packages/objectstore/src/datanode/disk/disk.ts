@@ -8,7 +8,7 @@
  */
 import type { FileLock } from 'kontiki';
 import { Semaphore } from 'kontiki/internal';
-import { isTimeout, permissionAdviceFor } from '../../drive/errors.js';
+import { isOutOfSpace, isTimeout, permissionAdviceFor } from '../../drive/errors.js';
 import type { HeldFolder } from '../../drive/held-folder.js';
 import { isStoreError, problemOf, StoreError, textDetailOf } from '../../model/errors.js';
 import type { DiskReport, DiskState } from '../../rpc/api/heartbeat-api.js';
@@ -24,6 +24,8 @@ const RESERVED_INODES = 20_000;
 export type DiskFailure = NonNullable<DiskReport['failureParts']> & {
   readonly state: 'failed' | 'missing' | 'replaced';
   readonly isHung?: true;
+  /** It had no space for its lock or its mark. */
+  readonly isFull?: true;
 };
 
 export function diskFailureOf(error: unknown): DiskFailure {
@@ -35,10 +37,12 @@ export function diskFailureOf(error: unknown): DiskFailure {
     ...(next && { next }),
     ...(ownerId && { ownerId }),
     ...(isTimeout(error) && { isHung: true }),
+    ...(isOutOfSpace(error) && { isFull: true }),
   };
 }
 
-const partsOf = ({ state: _state, isHung: _isHung, ...parts }: DiskFailure) => parts;
+const partsOf = ({ state: _state, isHung: _isHung, isFull: _isFull, ...parts }: DiskFailure) =>
+  parts;
 
 export class Disk {
   readonly id: string;
@@ -109,6 +113,11 @@ export class Disk {
 
   get isWritable(): boolean {
     return this.failure === undefined && !this.isReadOnly;
+  }
+
+  /** A disk that is too full to be opened has not failed, and excuses no copy (spec: O-87e). */
+  get mayHoldMetadata(): boolean {
+    return !this.isEmptying && (this.isWritable || this.failure?.isFull === true);
   }
 
   get containersDirectory(): string {
