@@ -24,7 +24,7 @@ const RESERVED_INODES = 20_000;
 export type DiskFailure = NonNullable<DiskReport['failureParts']> & {
   readonly state: 'failed' | 'missing' | 'replaced';
   readonly isHung?: true;
-  /** It had no space for its lock or its mark. */
+  /** The disk failed for lack of space, for example when its lock file was created. */
   readonly isFull?: true;
 };
 

@@ -195,8 +195,8 @@ class ReadConnection {
         stallWatch.cancel();
         stream.cancel();
       };
-      // An aborted read goes on waiting for its reply. Readers that all give up before the timeout
-      // would otherwise use a silent connection for ever.
+      // The stream of an aborted read stays open until its next reply or its timeout. Otherwise a
+      // silent connection would never be replaced if all readers abort before that timeout.
       if (!isWaiting) onInput();
     }
   }
