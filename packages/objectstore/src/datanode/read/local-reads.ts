@@ -14,7 +14,8 @@ import type {
   LocalBlocks,
   PlacedBlock,
 } from '../../rpc/datanode/local-blocks.js';
-import { type ReadSource, refusalOf } from '../../rpc/datanode/read-connections.js';
+import type { ReadSource } from '../../rpc/datanode/read-connections.js';
+import { refusalOf } from '../../rpc/datanode/read-errors.js';
 import { readRequestOf } from '../../rpc/datanode/reads.js';
 import type { Environment } from '../environment.js';
 import { failureOf } from './read-requests.js';

@@ -1,4 +1,4 @@
-import { deepEqual, equal, rejects } from 'node:assert/strict';
+import { deepEqual, equal, notEqual, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeRuntime, type RpcTransport, type StreamListener } from 'kontiki';
 import { eventually } from 'kontiki/testing';
@@ -107,4 +107,20 @@ test('after one connection was silent, the idle ones are replaced', async () => 
     streams.map(({ channel }) => channel),
     [0, 1, 2],
   );
+});
+
+test('after one connection was silent, a busy one is replaced and keeps its calls', async () => {
+  const { streams, call, reply } = setUp(200);
+  const keepsProcess = setInterval(() => undefined, 1000);
+  let busy: Promise<unknown> | undefined;
+  const silent = call('n1');
+  // This timer is due before the timeout of the first call, however late both run.
+  setTimeout(() => (busy = call('n2')), 100);
+  await rejects(silent, { message: /no reply within/ }).finally(() => clearInterval(keepsProcess));
+  const late = call('n2');
+  equal(streams.length, 3);
+  notEqual(streams[2]?.channel, streams[1]?.channel);
+  reply(1, '1');
+  reply(2, '2');
+  for (const one of [busy, late]) await rejects(one as Promise<unknown>, { reason: 'NoSuchBlock' });
 });

@@ -1,10 +1,10 @@
-import type { ClientStream, StreamListener, TlsOptions, TransportLimits } from 'kontiki';
-import { InFlightMap, isMisrouted, MessagePool, type ReplaceableChannel } from 'kontiki/internal';
+import type { StreamListener, TlsOptions, TransportLimits } from 'kontiki';
+import { isMisrouted, MessagePool, type ReplaceableChannel } from 'kontiki/internal';
 import { addAbortListener, removeAbortListener } from '../../common/signals.js';
 import { StallWatch } from '../../common/stall-watch.js';
 import { addressOf } from '../../model/address.js';
 import type { NodeRef } from '../../model/blocks.js';
-import { messageOf, type Reason, StoreError } from '../../model/errors.js';
+import { messageOf, StoreError } from '../../model/errors.js';
 import { encodeRequest } from '../../proto/datanode-request.js';
 import { decodeResponse } from '../../proto/datanode-response.js';
 import {
@@ -16,6 +16,8 @@ import {
 } from '../../proto/datanode-types.js';
 import { NodeChannels, type NodeChannelsOptions } from '../node-channels.js';
 import { CONTROL_LIMITS } from '../transport.js';
+import { CallStream } from './call-stream.js';
+import { refusalOf, unreachable } from './read-errors.js';
 
 /** The limits of the read port. */
 export const READ_LIMITS: TransportLimits = {
@@ -29,18 +31,6 @@ export interface ReadConnectionsOptions extends NodeChannelsOptions {
   /** How long a node may be silent while a reply is due. */
   readonly timeoutMs: number;
 }
-
-const REASONS = new Map<number, Reason>([
-  [Result.UNSUPPORTED_REQUEST, 'NotSupported'],
-  [Result.MALFORMED_REQUEST, 'InvalidArgument'],
-  [Result.CONTAINER_NOT_FOUND, 'NoSuchBlock'],
-  [Result.NO_SUCH_BLOCK, 'NoSuchBlock'],
-  [Result.UNABLE_TO_FIND_CHUNK, 'NoSuchBlock'],
-  [Result.UNKNOWN_BCSID, 'NoSuchBlock'],
-  [Result.CHECKSUM_MISMATCH, 'Corrupt'],
-  [Result.CONTAINER_NOT_OPEN, 'ContainerClosed'],
-  [Result.OTHER_BLOCK_LENGTH, 'InvalidRange'],
-]);
 
 /** A stream is not read while this many of its responses wait for their consumer. */
 const MAX_QUEUED_RESPONSES = 2;
@@ -58,35 +48,16 @@ export interface ReadSource {
   ): AsyncIterable<DatanodeResponse>;
 }
 
-export function refusalOf(address: string, response: DatanodeResponse): StoreError {
-  const { result, message = `result ${result}`, wholeLength, isDamaged } = response;
-  const text = `the datanode at ${address}: ${message}`;
-  const details = {
-    ...(wholeLength !== undefined && { wholeLength }),
-    ...(isDamaged === true && { isDamaged }),
-  };
-  return new StoreError(REASONS.get(result) ?? 'Unavailable', text, { details });
-}
-
-type Settle = (reply: DatanodeResponse | StoreError) => void;
-
-/**
- * The connection to one read port. Single replies share one stream, and are matched by their trace
- * id.
- */
+/** The connection to one read port. */
 class ReadConnection {
   readonly channel: ReplaceableChannel;
   readonly #nodeId: string;
   readonly #options: ReadConnectionsOptions;
   readonly #pool: MessagePool;
   readonly #onSilence: () => void;
-  readonly #pending = new InFlightMap<string, Settle>();
-  readonly #stallWatch: StallWatch;
-  #shared: ClientStream | undefined;
-  /** Earlier shared streams, which end after their last reply. */
-  readonly #moved = new Set<ClientStream>();
-  /** The channel's generation in which the shared stream was opened. */
-  #sharedGeneration = 0;
+  /** The latest stream for single replies, and the earlier ones that still wait for a reply. */
+  readonly #callStreams = new Set<CallStream>();
+  #calls: CallStream | undefined;
   #ownStreams = 0;
   #lastId = 0;
 
@@ -102,36 +73,17 @@ class ReadConnection {
     this.#pool = pool;
     this.channel = channel;
     this.#options = options;
-    this.#stallWatch = new StallWatch(options.runtime, options.timeoutMs, () => {
-      this.#retireSilent(this.#sharedGeneration);
-      this.#reset(`no reply within ${options.timeoutMs} ms`);
-    });
   }
 
   get isIdle(): boolean {
-    return this.#pending.size === 0 && this.#ownStreams === 0;
+    return this.#ownStreams === 0 && [...this.#callStreams].every(({ isIdle }) => isIdle);
   }
 
   call(request: DatanodeRequest, signal: AbortSignal | undefined): Promise<DatanodeResponse> {
-    return new Promise((resolve, reject) => {
-      signal?.throwIfAborted();
-      const traceId = (++this.#lastId).toString(36);
-      const abort = (): void => reject(signal?.reason);
-      this.#pending.set(traceId, (reply) => {
-        this.#pending.delete(traceId);
-        this.#stallWatch.end();
-        removeAbortListener(signal, abort);
-        if (reply instanceof StoreError) reject(reply);
-        else if (reply.result === Result.SUCCESS) resolve(reply);
-        else reject(refusalOf(this.channel.target, reply));
-      });
-      addAbortListener(signal, abort);
-      this.#stallWatch.begin();
-      request.traceId = traceId;
-      this.#shared ??= this.#openShared();
-      const head = encodeRequest(request, this.#nodeId);
-      this.#shared.send(request.data === undefined ? head : [head, request.data]);
-    });
+    if (signal?.aborted) return Promise.reject(signal.reason);
+    if (this.#calls?.takesCalls !== true) this.#calls = this.#openCalls();
+    request.traceId = (++this.#lastId).toString(36);
+    return this.#calls.call(request, this.#nodeId, signal);
   }
 
   /** The responses to one request on a stream of its own, with back-pressure. Data is lent. */
@@ -150,7 +102,7 @@ class ReadConnection {
     };
     const { generation } = this.channel;
     const silent = (): void => {
-      this.#retireSilent(generation);
+      this.#reportSilence(generation);
       end(`no reply within ${timeoutMs} ms`);
     };
     const stallWatch = new StallWatch(this.#options.runtime, timeoutMs, silent);
@@ -185,7 +137,7 @@ class ReadConnection {
           isWaiting = queue.length === 0 && ending === undefined;
           if (!isWaiting) stallWatch.end();
         } else if (ending.failure === undefined) return;
-        else throw this.#unreachable(ending.failure);
+        else throw unreachable(this.channel.target, ending.failure);
       }
     } finally {
       this.#ownStreams--;
@@ -203,61 +155,32 @@ class ReadConnection {
 
   /** Leaves the channel open, since the channel's owner closes it. */
   stop(): void {
-    this.#stallWatch.cancel();
-    this.#reset('the client is closed');
+    for (const calls of this.#callStreams) calls.fail('the client is closed');
   }
 
-  /** Makes the next read of an idle connection connect again. */
+  /** Makes the next read connect again. The reads in flight finish on the former connection. */
   renew(): void {
-    this.#reset('the connection is replaced');
+    this.#calls?.drain();
     this.channel.retire();
   }
 
-  #retireSilent(generation: number): void {
+  #reportSilence(generation: number): void {
     if (generation === this.channel.generation) this.#onSilence();
-    this.#retire(generation);
   }
 
   #retire(generation: number): void {
-    if (generation === this.channel.generation) this.channel.retire();
+    if (generation === this.channel.generation) this.renew();
   }
 
-  #openShared(): ClientStream {
-    this.#sharedGeneration = this.channel.generation;
-    const stream = this.channel.openStream(READ_SERVICE_PATH, {
-      onMessage: (message) => {
-        this.#stallWatch.progress();
-        let response: DatanodeResponse;
-        try {
-          response = decodeResponse(message);
-        } catch (error) {
-          this.#reset(messageOf(error));
-          return;
-        }
-        this.#pending.get(response.traceId ?? '')?.(response);
-      },
-      onMoveRequested: () => {
-        if (this.#shared !== stream) return;
-        this.#shared = undefined;
-        this.#moved.add(stream);
-        stream.halfClose();
-      },
-      onEnd: ({ code, message }) => {
-        const hasFailed = this.#moved.delete(stream) ? code !== 0 : this.#shared === stream;
-        if (!hasFailed) return;
-        if (isMisrouted(message)) this.#retire(this.#sharedGeneration);
-        this.#reset(message);
-      },
+  #openCalls(): CallStream {
+    const { generation } = this.channel;
+    const calls: CallStream = new CallStream(this.channel, this.#options, {
+      onSilence: () => this.#reportSilence(generation),
+      onMisrouted: () => this.#retire(generation),
+      onEnd: () => this.#callStreams.delete(calls),
     });
-    return stream;
-  }
-
-  #reset(why: string): void {
-    const streams = [this.#shared, ...this.#moved];
-    this.#shared = undefined;
-    this.#moved.clear();
-    for (const stream of streams) stream?.cancel();
-    for (const settle of [...this.#pending.values()]) settle(this.#unreachable(why));
+    this.#callStreams.add(calls);
+    return calls;
   }
 
   #decodeSuccess(message: Uint8Array): DatanodeResponse {
@@ -265,15 +188,10 @@ class ReadConnection {
     try {
       response = decodeResponse(message);
     } catch (error) {
-      throw this.#unreachable(messageOf(error));
+      throw unreachable(this.channel.target, messageOf(error));
     }
     if (response.result === Result.SUCCESS) return response;
     throw refusalOf(this.channel.target, response);
-  }
-
-  #unreachable(why: string): StoreError {
-    const text = `cannot read from the datanode at ${this.channel.target}: ${why}`;
-    return new StoreError('Unavailable', text, { details: { isUnreachable: true } });
   }
 }
 
@@ -299,7 +217,7 @@ export class ReadConnections {
     if (connection === undefined) {
       if (this.#connections.size >= MAX_CONNECTIONS) this.#closeIdle();
       const channel = this.#channels.open(addressOf(address, 'datanodeRead'));
-      connection = new ReadConnection(channel, id, this.#pool, this.#options, this.#renewIdle);
+      connection = new ReadConnection(channel, id, this.#pool, this.#options, this.#renewAll);
       this.#connections.set(name, connection);
     }
     return connection;
@@ -320,8 +238,8 @@ export class ReadConnections {
    * A firewall that has forgotten one connection has probably forgotten the others too. A read
    * would otherwise wait for the timeout once for each replica that it tries.
    */
-  readonly #renewIdle = (): void => {
-    for (const connection of this.#connections.values()) if (connection.isIdle) connection.renew();
+  readonly #renewAll = (): void => {
+    for (const connection of this.#connections.values()) connection.renew();
   };
 
   #closeIdle(): void {

@@ -18,7 +18,7 @@ function canRestore(machine: Machine, block: Block): boolean {
     return false;
   }
   // A plan names a block whose reads fail, and the repair is then refused (O-29g).
-  const readable = [...machine.mounts.values()].filter(({ faults }) => faults.size === 0);
+  const readable = [...machine.mounts.values()].filter(({ unreadable }) => unreadable.size === 0);
   return replicasAmong(copiesOf(block, readable)).length > 0;
 }
 

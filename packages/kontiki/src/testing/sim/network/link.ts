@@ -13,6 +13,8 @@ export class Connection {
   readonly openedUs: number;
   /** The channel's next stream takes a new connection. */
   isLost = false;
+  /** A stream has reached the server on it. */
+  isEstablished = false;
 
   constructor(address: string, openedUs: number) {
     this.port = Number(address.slice(address.lastIndexOf(':') + 1));

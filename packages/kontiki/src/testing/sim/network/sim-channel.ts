@@ -78,7 +78,7 @@ export class SimChannel implements RpcChannel {
       this.#streams.add(stream.ends.client);
       this.#network.connect(stream, address, path, {
         timeoutMs: call.timeoutMs,
-        connectTimeoutMs: limits.connectTimeoutMs,
+        limits,
         refuse: (reason) => this.#refuse(stream, reason),
       });
     }

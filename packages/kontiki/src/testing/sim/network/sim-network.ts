@@ -1,7 +1,12 @@
 import { type Logger, NULL_LOGGER } from '../../../common/logger.js';
 import type { SeededRandom } from '../../../common/seeded-random.js';
 import { formatAddress, ListenError } from '../../../rpc/listen-error.js';
-import type { ChannelLoad, RpcChannel, RpcTransport } from '../../../rpc/transport.js';
+import type {
+  ChannelLoad,
+  RpcChannel,
+  RpcTransport,
+  TransportLimits,
+} from '../../../rpc/transport.js';
 import type { EventLoop } from '../time/event-loop.js';
 import type { SimProcess } from '../time/sim-process.js';
 import { type Delays, Link } from './link.js';
@@ -11,6 +16,8 @@ import { SimServer } from './sim-server.js';
 import type { Delivery, Departure, SimStream } from './sim-stream.js';
 
 const FIRST_FREE_PORT = 49_152;
+/** As in the gRPC transport, a client pings a server after this long without input. */
+const PING_TIME_MS = 10_000;
 
 /**
  * Resolves a host name to a machine for connections from `from`; undefined to defer to other
@@ -21,7 +28,7 @@ export type Route = (from: string, name: string) => string | undefined;
 /** How a new stream connects to its server. */
 interface Connecting {
   readonly timeoutMs: number | undefined;
-  readonly connectTimeoutMs: number;
+  readonly limits: TransportLimits;
   refuse(reason: string): void;
 }
 
@@ -133,9 +140,14 @@ export class SimNetwork {
     this.#track(stream);
     const [there] = this.linksOf(stream.clientProcess.host, target);
     let isOver = false;
-    const timer = stream.clientProcess.timers.schedule(how.connectTimeoutMs, () => {
+    const { connectTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs } = how.limits;
+    // Only a ping reveals that an established connection is dead, which takes much longer.
+    const [step, waitMs] = stream.connection.isEstablished
+      ? ['connection lost', (keepaliveTimeMs || PING_TIME_MS) + keepaliveTimeoutMs]
+      : ['connect failed', connectTimeoutMs];
+    const timer = stream.clientProcess.timers.schedule(waitMs, () => {
       isOver = true;
-      how.refuse(`connect failed: no reply in ${how.connectTimeoutMs} ms`);
+      how.refuse(`${step}: no reply in ${waitMs} ms`);
     });
     stream.ends.client.whenOver(() => timer.cancel());
     const arrive = (): void => {
@@ -156,6 +168,7 @@ export class SimNetwork {
       else {
         // If the server dies before it accepts the stream, the client must be notified.
         stream.serverProcess = server.process;
+        stream.connection.isEstablished = true;
         const take = (): void => server.take(stream, path, how.timeoutMs);
         this.loop.after(0, 'turn', server.process, take);
       }
