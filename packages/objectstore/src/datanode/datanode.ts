@@ -252,7 +252,7 @@ export class Datanode implements DatanodeRole {
     return this.#containers.disks.owns(id);
   }
 
-  get lastingDisks(): readonly Disk[] {
+  get metadataDisks(): readonly Disk[] {
     return this.#containers.disks.all.filter(({ mayHoldMetadata }) => mayHoldMetadata);
   }
 

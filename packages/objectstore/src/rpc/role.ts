@@ -153,7 +153,7 @@ export interface DatanodeRole extends Role {
   /** Whether the id in a `disk.json` is that of one of its disks, in use or not. */
   ownsDisk(id: string): boolean;
   /** The disks that take new data, or would if they had space. */
-  readonly lastingDisks: readonly { readonly path: string; readonly freeBytes: number }[];
+  readonly metadataDisks: readonly { readonly path: string; readonly freeBytes: number }[];
   /** How many losses its data survives. Undefined while it has no shard and no partner. */
   readonly parity:
     | {

@@ -109,6 +109,6 @@ export class Protection {
     const policy = om !== undefined && isSoleVoter(om) ? scm?.policy : undefined;
     const least = this.#knowsPolicy ? (codeOf(policy)?.m ?? 0) : mirror.copies.wanted - 1;
     const parity = Math.max(least, this.#dataParity ?? 0);
-    return { copies: copiesFor(parity, mirror), disks: datanode.lastingDisks };
+    return { copies: copiesFor(parity, mirror), disks: datanode.metadataDisks };
   }
 }

@@ -15,7 +15,7 @@ import { join } from 'kontiki/internal';
 import { randomUuid } from '../../common/ids.js';
 import { freeName } from '../../db/rebuild.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
-import { type ClusterDescription, lineageOf, ROLE_NAMES } from '../../rpc/api/node-api.js';
+import { type ClusterDescription, ROLE_NAMES } from '../../rpc/api/node-api.js';
 import { Connections } from '../../rpc/control/connections.js';
 import type { Platform } from '../platform.js';
 import type { ServiceName } from '../startup/membership.js';
@@ -25,7 +25,6 @@ import { rejoinedRecord } from '../startup/rejoin.js';
 import { isIntact, judgeDamage } from '../startup/start-plan.js';
 import { examineMember, type MemberCondition } from './condition.js';
 import { afterMoves } from './moves.js';
-import { type ReadableLog, reachOf } from './readable-log.js';
 import { findRemains, noBackup, type Remains } from './remains.js';
 import {
   hasSurvived,
@@ -44,12 +43,11 @@ import {
   type NoticingConnections,
   noticingTls,
 } from './running.js';
-import { salvage } from './salvage.js';
 import { describeSalvaged } from './salvage-report.js';
-import { formatOf } from './seed.js';
 import { losesNothing, replaceDatabase } from './self-repair.js';
-import { positionIn, type Source } from './sources.js';
-import { isBackup, isSalvaged, type Origin, Staging } from './staging.js';
+import { chooseStart, type Start } from './service-start.js';
+import type { Source } from './sources.js';
+import { isBackup, isSalvaged, Staging } from './staging.js';
 import { openStopped } from './stopped-node.js';
 import { checkFormerIsDown, isSameStore } from './succession.js';
 
@@ -239,44 +237,11 @@ class Restore {
     return { action: 'rejoin', record };
   }
 
-  /**
-   * A service begins with the later of its database and the backup, and applies its log. If damage
-   * keeps both from getting as far as the node had come, it is combined from all that is left.
-   */
-  async #chooseStart(remains: Remains, name: ServiceName, member: MemberCondition) {
-    const { node, backup, leftovers } = remains;
-    const { mirror } = this.#directory;
-    const { signal, onProgress } = this.#request;
-    const { appliedIndex } = member;
-    // Positions in the logs of two clusters say nothing about each other.
-    const isOfLog = backup?.cluster.id === node.cluster.id;
-    const backedUp = isOfLog ? await positionIn({ mirror, signal }, backup, name) : -1;
-    const found = member.log === undefined ? undefined : await leftovers.log(name);
-    const log = appliedIndex === undefined && found?.entries.size === 0 ? undefined : found;
-    const isOwn = appliedIndex !== undefined && appliedIndex >= backedUp;
-    if (isOwn && mirror.doubt === undefined) return ['own', log] satisfies Start;
-    const isWhole = log?.entries.has(0) === true;
-    const intact: Start | undefined = isOwn
-      ? ['own', log]
-      : backup !== undefined
-        ? [backup, isOfLog ? log : undefined]
-        : isWhole
-          ? ['empty', log]
-          : undefined;
-    const isOfSuccessor = !isOfLog && backup && lineageOf(backup.cluster).includes(node.cluster.id);
-    if (isOfSuccessor) return intact;
-    const salvaged = await salvage({
-      ...{ name, format: formatOf(name, this.#platform), log, signal, onProgress },
-      leftovers: await leftovers.of(name),
-      beyond: reachOf(intact?.[1], Math.max(appliedIndex ?? -1, backedUp)),
-    });
-    return salvaged === undefined ? intact : ([salvaged, log] satisfies Start);
-  }
-
   async #foundFromLatest(remains: Remains, members: Members, isAwaiting: boolean): Promise<Change> {
     const { node, addresses, disks, index } = remains;
-    const om = await this.#chooseStart(remains, 'om', members.om);
-    const scm = await this.#chooseStart(remains, 'scm', members.scm);
+    const context = { ...this.#request, platform: this.#platform, mirror: this.#directory.mirror };
+    const om = await chooseStart(context, remains, 'om', members.om);
+    const scm = await chooseStart(context, remains, 'scm', members.scm);
     if (om !== undefined && scm !== undefined) {
       const others = addresses.filter((address) => address !== node.address);
       if (others.length > 0) this.#warn(survivorWarning(others));
@@ -396,9 +361,6 @@ class Restore {
     };
   }
 }
-
-/** What a service begins with, and the log whose later entries it applies. */
-type Start = readonly [origin: Origin, log?: ReadableLog | undefined];
 
 function restoredRecord(
   { node, disks }: Remains,
