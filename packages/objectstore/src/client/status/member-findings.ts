@@ -122,10 +122,10 @@ function nodeFindings(observed: Observations, reply: NodeReply, down: Set<string
     if (groups.length === 0 && isReportedAway(observed.storage, address)) return [];
     const names = groups.map(([service]) => service.toUpperCase()).join(' and the ');
     const who = groups.length === 0 ? address : `${address}, a member of the ${names},`;
-    const remove = `kontiki-objectstore node remove ${address}`;
+    const ifLost = `If it is permanently lost, run \`kontiki-objectstore node remove ${address}\``;
     const isRemovable = mayBeRemoved(observed, reply.node);
     const next = isRemovable
-      ? `Start it. The others have all its data. If it is permanently lost, run \`${remove}\``
+      ? `Start it, or check its log if it runs. The others have all its data. ${ifLost}`
       : adviceOn(reply.failure);
     const what = `${who} does not answer: ${reply.failure}`;
     return [finding('NodeUnreachable', { node: address, isRemovable }, what, next)];
