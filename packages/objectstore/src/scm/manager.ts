@@ -258,8 +258,9 @@ export class Manager implements Omit<ScmApi, 'listDeleting'> {
   }
 
   setFrozen({ isFrozen }: Args<'setFrozen'>): Empty {
-    const { isFrozen: wasFrozen, freezeId = 0 } = this.cluster.row;
-    const next = isFrozen && !wasFrozen && { freezeId: freezeId + 1 };
+    const { freezeId = 0 } = this.cluster.row;
+    // A store that is still frozen may have another incident, whose backups must stay too.
+    const next = isFrozen && { freezeId: freezeId + 1 };
     this.cluster.update({ isFrozen: isFrozen || undefined, ...next });
     // A review of all containers leaves out the deleted ones, whose replicas the freeze has kept.
     for (const { unknown } of isFrozen ? [] : this.cluster.nodes.values()) {

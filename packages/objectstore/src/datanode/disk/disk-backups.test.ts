@@ -67,6 +67,12 @@ test('a freeze keeps the backups from before it, and three later ones (O-97a)', 
   assert.deepEqual(await keptAfter(1), [2, 3, 4, 5, 7, 8, 9, 10]);
   await admin.unfreeze();
   assert.deepEqual(await keptAfter(1), [9, 10, 11]);
+
+  // The second incident hits a store that is still frozen.
+  await admin.freeze();
+  assert.deepEqual(await keptAfter(5), [9, 10, 11, 12, 14, 15, 16]);
+  await admin.freeze();
+  assert.deepEqual(await keptAfter(5), [9, 10, 11, 12, 14, 15, 16, 17, 19, 20, 21]);
 });
 
 test('status warns from a rotation of the master key until the next backup (O-97c)', async () => {

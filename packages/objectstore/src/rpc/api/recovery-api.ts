@@ -28,7 +28,7 @@ export interface OmRecovery {
 export interface ScmRecovery {
   /** While it is frozen, the SCM sends no datanode a command to delete a block or a replica. */
   setFrozen(args: { isFrozen: boolean }): Empty;
-  /** `freezeId` is present while it is frozen, and differs from that of the freeze before. */
+  /** `freezeId` is present while it is frozen, and changes with each call that freezes it. */
   getFreeze(args: Empty): { freezeId?: number };
   /** The containers of a datanode that the SCM has no record of. */
   listUnknown(args: { nodeId: string }): { node: NodeRef; containerIds: readonly number[] };
