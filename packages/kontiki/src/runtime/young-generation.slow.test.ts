@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 
-/** Objects that outlive a young collection; prints the largest lasting capacity in megabytes. */
+/** Objects that outlive a young collection; prints the capacities in megabytes. */
 const LOAD = `
   import { setImmediate as nextTick } from 'node:timers/promises';
   import * as young from '${new URL('./young-generation.js', import.meta.url).href}';
@@ -16,23 +16,25 @@ const LOAD = `
     await nextTick();
     seen.push(young.youngCapacityBytes());
   }
-  // V8 sometimes postpones a collection, whatever the flag says, and for longer on a busy machine.
-  // It then adds a page for each that is filled, so such a size never lasts.
   const sizes = seen.map((bytes) => Math.round(bytes / 2 ** 20));
   const lasts = (size, at) => [1, 2, 3].every((back) => sizes[at - back] === size);
-  console.log(Math.max(...sizes.filter(lasts)));
+  const lasting = Math.max(...sizes.filter(lasts));
+  console.log(JSON.stringify({ lasting, most: Math.max(...sizes) }));
 `;
 
-async function megabytes(...flags: string[]): Promise<number> {
-  const args = [...flags, '--input-type=module', '--eval', LOAD];
+async function megabytes(...flags: string[]): Promise<{ lasting: number; most: number }> {
+  // V8 adds to the capacity during incremental marking, which lasts longer on a busy machine.
+  const args = [...flags, '--no-incremental-marking', '--input-type=module', '--eval', LOAD];
   return JSON.parse((await promisify(execFile)(process.execPath, args)).stdout);
 }
 
 test('the young generation stops growing, however fast it does', async () => {
   const isNode20 = process.versions.node.startsWith('20.');
-  assert.equal(await megabytes(), isNode20 ? 16 : 8);
+  const { lasting, most } = await megabytes();
+  assert.equal(lasting, isNode20 ? 16 : 8);
+  assert.ok(most <= 16, `${most} MB`);
 });
 
 test('a size that was chosen for the young generation is reached', async () => {
-  assert.ok((await megabytes('--max-semi-space-size=32')) > 16);
+  assert.ok((await megabytes('--max-semi-space-size=32')).lasting > 16);
 });
