@@ -9,7 +9,7 @@ export const NODE_FINDINGS = {
       'A datanode sends no heartbeats to the SCM. By default its pipelines are replaced after ' +
       '30 seconds, and after 5 minutes its data is copied to other nodes, if there are any.',
     remedy:
-      'Start it. If it runs, read its log: it may wait for drives or space. ' +
+      'Start it. If it already runs, it may be waiting for drives or space: read its log. ' +
       'If it is permanently lost, wait until `status` offers `node remove` ' +
       '(`isRemovable`), run that, and join a new node. If it is not offered, `fsck` names the ' +
       'keys that a removal would give up.',

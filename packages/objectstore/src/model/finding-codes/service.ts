@@ -14,7 +14,7 @@ export const SERVICE_FINDINGS = {
     fields: ['node', 'isRemovable'],
     meaning: 'A node does not reply to `status`.',
     remedy:
-      'Start it. If it runs, read its log: it may wait for drives or space. ' +
+      'Start it. If it already runs, it may be waiting for drives or space: read its log. ' +
       'If it is permanently lost and `status` offers `node remove` (`isRemovable`), ' +
       'run that, and join a new node.',
     guides: ['lost-node'],
