@@ -13,6 +13,8 @@ export interface KeepaliveTimes {
   readonly keepaliveTimeoutMs: number;
 }
 
+/** A client pings a server after this long without input, unless its limits say otherwise. */
+export const CLIENT_PING_TIME_MS = 10_000;
 const TIMEOUT_MS = 20_000;
 
 /** The times in `limits`, with defaults for those that are 0. */

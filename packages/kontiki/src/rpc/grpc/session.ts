@@ -12,11 +12,8 @@ import { Http2Connection } from './http2/connection.js';
 import { ErrorCode, MOVE_TEXT } from './http2/frames.js';
 import { WINDOW_BYTES_MAX, WindowBudget } from './http2/receive-window.js';
 import type { Http2Stream } from './http2/stream.js';
-import { Keepalive, keepaliveTimes } from './keepalive.js';
+import { CLIENT_PING_TIME_MS, Keepalive, keepaliveTimes } from './keepalive.js';
 import type { Target } from './target.js';
-
-/** A server is pinged after this long without input. */
-const PING_TIME_MS = 10_000;
 
 /**
  * Ratis servers allow one ping every 5 minutes while calls are open, the first 5 minutes after
@@ -206,7 +203,7 @@ export class ClientSession {
     const { limits, runtime, tls } = this.#options;
     // With TLS 1.3 the server verifies the client certificate after the client's handshake is done.
     if (tls === undefined) this.#step = 'peer does not speak HTTP/2';
-    const times = keepaliveTimes(limits, PING_TIME_MS);
+    const times = keepaliveTimes(limits, CLIENT_PING_TIME_MS);
     const options = {
       isServer: false,
       runtime,

@@ -1,5 +1,6 @@
 import { type Logger, NULL_LOGGER } from '../../../common/logger.js';
 import type { SeededRandom } from '../../../common/seeded-random.js';
+import { CLIENT_PING_TIME_MS, keepaliveTimes } from '../../../rpc/grpc/keepalive.js';
 import { formatAddress, ListenError } from '../../../rpc/listen-error.js';
 import type {
   ChannelLoad,
@@ -16,8 +17,6 @@ import { SimServer } from './sim-server.js';
 import type { Delivery, Departure, SimStream } from './sim-stream.js';
 
 const FIRST_FREE_PORT = 49_152;
-/** As in the gRPC transport, a client pings a server after this long without input. */
-const PING_TIME_MS = 10_000;
 
 /**
  * Resolves a host name to a machine for connections from `from`; undefined to defer to other
@@ -140,11 +139,11 @@ export class SimNetwork {
     this.#track(stream);
     const [there] = this.linksOf(stream.clientProcess.host, target);
     let isOver = false;
-    const { connectTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs } = how.limits;
+    const { keepaliveTimeMs, keepaliveTimeoutMs } = keepaliveTimes(how.limits, CLIENT_PING_TIME_MS);
     // Only a ping reveals that an established connection is dead, which takes much longer.
     const [step, waitMs] = stream.connection.isEstablished
-      ? ['connection lost', (keepaliveTimeMs || PING_TIME_MS) + keepaliveTimeoutMs]
-      : ['connect failed', connectTimeoutMs];
+      ? ['connection lost', keepaliveTimeMs + keepaliveTimeoutMs]
+      : ['connect failed', how.limits.connectTimeoutMs];
     const timer = stream.clientProcess.timers.schedule(waitMs, () => {
       isOver = true;
       how.refuse(`${step}: no reply in ${waitMs} ms`);
