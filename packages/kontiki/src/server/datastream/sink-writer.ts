@@ -86,14 +86,14 @@ export class SinkWriter {
 }
 
 /** Web APIs such as `crypto.subtle` refuse the memory that I/O threads share. */
-function unshared(data: Uint8Array): Uint8Array {
-  return data.buffer instanceof SharedArrayBuffer ? Buffer.from(data) : data;
+export function chunkFor(sink: DataStreamSink, data: Uint8Array): Uint8Array {
+  const mustCopy = data.buffer instanceof SharedArrayBuffer && sink.acceptsSharedMemory !== true;
+  return mustCopy ? Buffer.from(data) : data;
 }
 
 /** One sync at the end serves all packets of the batch that ask for one. */
 async function write(sink: DataStreamSink, batch: readonly Packet[]): Promise<void> {
-  const parts = batch.map(({ data }) => data).filter(({ length }) => length > 0);
-  const chunks = sink.acceptsSharedMemory === true ? parts : parts.map(unshared);
+  const chunks = batch.map(({ data }) => chunkFor(sink, data)).filter(({ length }) => length > 0);
   const offset = batch[0]?.head.offset ?? 0;
   if (chunks.length > 1) await sink.writev?.(chunks, offset);
   else if (chunks[0] !== undefined) await sink.write(chunks[0], offset);

@@ -19,6 +19,7 @@ import { readStream } from '../../rpc/datastream/read-stream.js';
 import type { ChannelEnvironment } from '../../rpc/datastream/stream-channel.js';
 import type { GroupStreams } from './group-streams.js';
 import type { LocalStream } from './local-stream.js';
+import { chunkFor } from './sink-writer.js';
 import type { Limiter, StreamEnvironment, StreamGroup } from './types.js';
 
 const PAUSE_MIN_MS = 20;
@@ -125,7 +126,7 @@ export class StreamFetcher {
       await local.open(() => streams.api.stream(header));
       let offset = 0;
       for await (const chunk of readStream(source, this.#channels)) {
-        await local.call('write', (sink) => sink.write(chunk, offset));
+        await local.call('write', (sink) => sink.write(chunkFor(sink, chunk), offset));
         offset += chunk.length;
       }
       await local.call('sync', (sink) => sink.sync());

@@ -5,6 +5,7 @@ import { pipeline } from 'node:stream/promises';
 import { test } from 'node:test';
 import { BaseStateMachine, RoutingTable, type TransactionContext } from '#src/index.js';
 import { MiniCluster } from '#src/testing/mini-cluster.js';
+import { startStreamCluster } from './stream-machine.test-support.js';
 
 const THREADS = {
   'raft.grpc.server.worker-group.size': 1,
@@ -67,4 +68,17 @@ test('no hook and no reply gets shared memory from an I/O thread', async () => {
   await cluster.waitForAgreement();
   assert.equal(seen.size, 10);
   assert.deepEqual([...shared], []);
+});
+
+test('a sink gets a fetched stream in shared memory only if it accepts that', async () => {
+  await using t = await startStreamCluster(THREADS, { rpc: 'grpc' });
+  await using client = t.cluster.client();
+  const [leader, follower, omitted] = t.ids;
+  const routingTable = RoutingTable.chain([leader, follower]);
+  for (const name of ['plain', 'shared']) {
+    await client.dataStream().stream(name, { routingTable }).end('data').close();
+  }
+  await t.cluster.waitForAgreement();
+  assert.equal(t.metric(omitted, 'fetched_streams'), 2);
+  assert.deepEqual([...t.machine(omitted).inSharedMemory], ['shared']);
 });
