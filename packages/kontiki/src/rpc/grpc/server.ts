@@ -97,8 +97,8 @@ export class GrpcServer implements RpcServer {
       const onError = (error: Error) => reject(new ListenError(host, port, error));
       this.#server.once('error', onError);
       this.#server.listen(where.socket ?? address, () => {
-        this.#server.off('error', onError);
-        this.#server.on('error', (error: Error) => {
+        // A server listens again after each burst, and needs only one listener.
+        this.#server.removeAllListeners('error').on('error', (error: Error) => {
           this.#logger.log('error', 'listener failed', { error });
         });
         const bound = this.#server.address() as AddressInfo;
