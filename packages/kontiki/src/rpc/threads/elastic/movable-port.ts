@@ -7,7 +7,10 @@ import type { MovableContext } from './pool-member.js';
 
 /** Node's default for a listening socket. */
 const BACKLOG = 511;
-/** After no thread could accept for the port, its traffic starts none for this long. */
+/**
+ * A thread that could not listen is asked again after this long. If no connection can move because
+ * of the failure, the port's traffic starts no thread meanwhile.
+ */
 const FAILURE_PAUSE_MS = 300_000;
 
 /** A server's part in one thread. */
@@ -61,8 +64,8 @@ export class MovablePort<Listener extends PortListener> {
   readonly accepting = new Set<ThreadLink>();
   readonly #owner: PortOwner<Listener>;
   readonly #context: MovableContext;
-  /** The threads that were asked to listen, whatever came of it. */
-  readonly #tried = new WeakSet<ThreadLink>();
+  /** When each thread was last asked to listen, whatever came of it. */
+  readonly #triedAtMs = new WeakMap<ThreadLink, number>();
   /** The main thread's copy of the listening socket, while it leaves the accepting to threads. */
   #parked: SocketHandle | undefined;
   #planned: PlannedMove[] = [];
@@ -84,6 +87,12 @@ export class MovablePort<Listener extends PortListener> {
   /** Whether its connections count as traffic that threads could take over. */
   get isMovable(): boolean {
     return !this.#isClosed && this.#context.runtime.clock.nowMs() >= this.#movableFromMs;
+  }
+
+  /** While the main thread accepts, a peer that moves would only come back to it. */
+  get #takesMoves(): boolean {
+    const homeAccepts = this.#owner.home !== undefined && this.#parked === undefined;
+    return this.accepting.size > 0 && !homeAccepts;
   }
 
   /** Calls `request` once threads accept the port's connections, or never if none can. */
@@ -114,29 +123,37 @@ export class MovablePort<Listener extends PortListener> {
     if (this.#isClosed || this.#changing !== undefined) return;
     const { serving } = this.#context.pool;
     const usesThreads = this.#planned.length + this.accepting.size > 0;
-    const untried = usesThreads ? serving.filter((thread) => !this.#tried.has(thread)) : [];
-    if (untried.length > 0) {
-      this.waitFor(this.#listenIn(untried));
+    const due = usesThreads ? serving.filter((thread) => this.#isDue(thread)) : [];
+    // If only the copy for the main thread has failed, that copy alone is tried again.
+    const lacksCopy = this.#parked === undefined && this.#owner.home?.descriptor !== undefined;
+    const wantsMoves = this.accepting.size > 0 && this.#planned.length > 0 && this.isMovable;
+    if (due.length > 0 || (lacksCopy && wantsMoves)) {
+      this.waitFor(this.#listenIn(due));
       return;
     }
     const leaving = [...this.accepting].filter((thread) => !serving.includes(thread));
     for (const thread of leaving) this.accepting.delete(thread);
     if (this.accepting.size === 0) this.#unpark();
     for (const thread of leaving) this.listeners.get(thread)?.retire();
-    // While the main thread accepts, the peers would only come back to it.
-    const homeAccepts = this.#owner.home !== undefined && this.#parked === undefined;
-    const planned = this.accepting.size === 0 || homeAccepts ? [] : this.#planned;
+    const planned = this.#takesMoves ? this.#planned : [];
     this.#planned = [];
     this.#owner.onCheck?.(planned.map(({ to }) => to));
     for (const move of planned) move.request();
   }
 
+  /** Whether a serving thread should be asked to listen now. */
+  #isDue(thread: ThreadLink): boolean {
+    const dueMs = (this.#triedAtMs.get(thread) ?? Number.NEGATIVE_INFINITY) + FAILURE_PAUSE_MS;
+    return !this.listeners.has(thread) && this.#context.runtime.clock.nowMs() >= dueMs;
+  }
+
   /** Never rejects. */
   async #listenIn(threads: readonly ThreadLink[]): Promise<void> {
     const { home } = this.#owner;
+    const { clock } = this.#context.runtime;
     const port = this.#owner.port();
     const descriptor = this.#parked?.fd ?? home?.descriptor;
-    for (const thread of threads) this.#tried.add(thread);
+    for (const thread of threads) this.#triedAtMs.set(thread, clock.nowMs());
     const steps = threads.map((thread) => () => this.#startListener(thread, descriptor));
     if (this.#parked === undefined && descriptor !== undefined) {
       steps.push(() => this.#park(descriptor, port));
@@ -148,9 +165,7 @@ export class MovablePort<Listener extends PortListener> {
     // The descriptor had to stay open while it was being copied.
     if (this.#parked !== undefined) home?.stopAccepting();
     if (failure === undefined || this.#isClosed) return;
-    if (this.accepting.size === 0) {
-      this.#movableFromMs = this.#context.runtime.clock.nowMs() + FAILURE_PAUSE_MS;
-    }
+    if (!this.#takesMoves) this.#movableFromMs = clock.nowMs() + FAILURE_PAUSE_MS;
     if (this.#hasWarned) return;
     this.#hasWarned = true;
     const text = `fewer I/O threads serve port ${port}: ${messageOf(failure)}`;
