@@ -147,6 +147,20 @@ test('reading pauses while the window is full, and a close frees a partial packe
   assert.equal(memory.usedBytes, 0);
 });
 
+test("a thread exceeds its share only within the port's limit, and always gets its share", () => {
+  const port = { limitBytes: 4 * MIB, usedKiB: new Int32Array(1) };
+  const ofThread = () => new ReceiveMemory(packetBuffers(), MIB, port);
+  const [first, second] = [ofThread(), ofThread()];
+  second.reserve(MIB);
+  first.reserve(3 * MIB);
+  assert.throws(() => first.reserve(1_024), ResourceUnavailableException);
+  second.free(MIB);
+  first.reserve(MIB);
+  second.reserve(MIB);
+  assert.throws(() => second.reserve(1_024), ResourceUnavailableException);
+  assert.deepEqual([first.usedBytes, second.usedBytes, ...port.usedKiB], [4 * MIB, MIB, 5 * 1_024]);
+});
+
 test('connections get one packet each when memory is scarce, and none at its limit', () => {
   const memory = new ReceiveMemory(packetBuffers(), 2 * MIB);
   const [first, second, third] = [1, 2, 3].map(() => open('request', memory).reader);

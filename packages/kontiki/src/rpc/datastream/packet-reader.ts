@@ -4,7 +4,7 @@ import { ResourceUnavailableException } from '../../protocol/exceptions.js';
 import type { BufferPool } from '../buffer-pool.js';
 import { capacityFor } from './packet-buffers.js';
 import { type Direction, decodeHead, headBytesAt, NO_BYTES, PREFIX_BYTES } from './packet-codec.js';
-import type { Packet, PacketHead } from './types.js';
+import type { Packet, PacketHead, PortMemory } from './types.js';
 
 /** A connection stops reading while the packets that it has delivered hold this much memory. */
 export const WINDOW_BYTES = 8 * 1024 * 1024;
@@ -17,11 +17,13 @@ const HEAD_BUFFER_BYTES = 8 * 1024;
 export class ReceiveMemory {
   readonly pool: BufferPool;
   readonly #limitBytes: number;
+  readonly #port: PortMemory | undefined;
   #usedBytes = 0;
 
-  constructor(pool: BufferPool, limitBytes = Number.POSITIVE_INFINITY) {
+  constructor(pool: BufferPool, limitBytes = Number.POSITIVE_INFINITY, port?: PortMemory) {
     this.pool = pool;
     this.#limitBytes = limitBytes;
+    this.#port = port;
   }
 
   get usedBytes(): number {
@@ -34,17 +36,25 @@ export class ReceiveMemory {
 
   /** Throws ResourceUnavailableException at the limit. */
   reserve(bytes: number): void {
-    if (this.#usedBytes + bytes > this.#limitBytes) {
-      throw new ResourceUnavailableException(
-        `received packets would take more than ${this.#limitBytes} bytes: send smaller packets, ` +
-          'or raise kontiki.datastream.server.byte-limit',
-      );
-    }
-    this.#usedBytes += bytes;
+    const portBytes = this.#add(bytes);
+    const limitBytes = this.#port?.limitBytes ?? this.#limitBytes;
+    if (this.#usedBytes <= this.#limitBytes || portBytes <= limitBytes) return;
+    this.free(bytes);
+    throw new ResourceUnavailableException(
+      `received packets would take more than ${limitBytes} bytes: send smaller packets, ` +
+        'or raise kontiki.datastream.server.byte-limit',
+    );
   }
 
   free(bytes: number): void {
-    this.#usedBytes -= bytes;
+    this.#add(-bytes);
+  }
+
+  /** Takes a multiple of 1 KiB, as all buffers are. Returns the bytes that the whole port holds. */
+  #add(bytes: number): number {
+    this.#usedBytes += bytes;
+    if (this.#port === undefined) return this.#usedBytes;
+    return 1_024 * Atomics.add(this.#port.usedKiB, 0, bytes / 1_024) + bytes;
   }
 }
 

@@ -99,7 +99,7 @@ export class SocketTransport implements OwnedStreamTransport {
     shared?: Server,
   ): Promise<SocketServer> {
     const { host, port } = options;
-    const memory = new ReceiveMemory(this.#pool, options.memoryBytesMax);
+    const memory = new ReceiveMemory(this.#pool, options.memoryBytesMax, options.portMemory);
     const connections = new Set<SocketConnection>();
     const sockets = new Set<Socket>();
     const server = this.#createServer((socket) => {

@@ -85,6 +85,15 @@ export interface ListenOptions {
   /** Memory for the received packets of all connections. */
   readonly memoryBytesMax: number;
   readonly connectionsMax: number;
+  /** Lets a thread exceed `memoryBytesMax` while all threads of the port are within its limit. */
+  readonly portMemory?: PortMemory;
+}
+
+/** @internal */
+export interface PortMemory {
+  readonly limitBytes: number;
+  /** One counter in shared memory, for the packets of all threads. */
+  readonly usedKiB: Int32Array;
 }
 
 /** @internal */

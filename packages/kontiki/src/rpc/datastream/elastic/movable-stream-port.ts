@@ -24,12 +24,16 @@ interface StreamListener extends PortListener {
   listen(descriptor: number | undefined): Promise<void>;
 }
 
+const newCounter = (): Int32Array => new Int32Array(new SharedArrayBuffer(4));
+
 /** A data stream server on a `MovablePort`. */
 export class MovableStreamPort implements PacketServer {
   readonly address: PacketServer['address'];
   readonly #options: StreamPortOptions;
   readonly #home: SocketServer;
   readonly #port: MovablePort<StreamListener>;
+  /** See `PortMemory`. Each burst has its own, because a thread that dies subtracts nothing. */
+  #usedKiB = newCounter();
 
   private constructor(options: StreamPortOptions, home: SocketServer) {
     this.address = home.address;
@@ -72,6 +76,7 @@ export class MovableStreamPort implements PacketServer {
 
   #createListener(thread: ThreadLink, events: ListenerEvents): StreamListener {
     const ends = this.#options.endsIn(thread);
+    if (this.#port.listeners.size === 0) this.#usedKiB = newCounter();
     let listener: ThreadListener | undefined;
     return {
       get isAlive() {
@@ -87,12 +92,16 @@ export class MovableStreamPort implements PacketServer {
     };
   }
 
-  /** Each thread gets a share of the memory, but enough for four of the largest packets. */
+  /**
+   * Each thread gets a share of the memory, but enough for four of the largest packets. It may also
+   * use what the others leave, because a packet that finds no memory fails its streams.
+   */
   #threadOptions(): ListenOptions {
     const { listen, context } = this.#options;
     const leastBytes = Math.min(listen.memoryBytesMax, 4 * listen.packetBytesMax);
     const memoryBytesMax = Math.max(leastBytes, listen.memoryBytesMax / context.pool.threadsMax);
-    return { ...listen, port: this.address.port, memoryBytesMax };
+    const portMemory = { limitBytes: listen.memoryBytesMax, usedKiB: this.#usedKiB };
+    return { ...listen, port: this.address.port, memoryBytesMax, portMemory };
   }
 }
 
