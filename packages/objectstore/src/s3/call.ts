@@ -64,6 +64,8 @@ export interface Services extends IntakeServices, HashServices {
   readonly listeners: Places;
   /** Limits the number of small bodies and of pages of listings in memory. */
   readonly buffers: Slots;
+  /** The larger ones among those bodies take one of these slots first. */
+  readonly largeBodies: Slots;
   readonly largeDocuments: Slots;
   readonly settings: S3Settings;
   readonly runtime: Runtime;

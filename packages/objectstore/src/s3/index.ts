@@ -137,6 +137,8 @@ function sharedResourcesOf(settings: typeof DEFAULT_S3_SETTINGS, limits: Limits,
     ranges: limiter(RANGES),
     copies: limiter(settings.maxTransfers),
     buffers: limiter(settings.maxBuffers),
+    // Each thread has memory of its own, and a share of so few slots would leave it idle.
+    largeBodies: limits.undividedQueue(Math.ceil(settings.maxBuffers / 4)),
     largeDocuments: limiter(settings.maxLargeDocuments),
     slowRanges: limiter(SLOW_RANGES),
     slowDownloads: new Set() as Services['slowDownloads'],

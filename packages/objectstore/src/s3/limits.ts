@@ -18,10 +18,15 @@ export class Limits {
 
   /** Its waiters get SlowDown after the timeout. */
   queue(permits: number): Semaphore {
-    const waitLimit = { timers: this.#timers, timeoutMs: this.#timeoutMs, error: busy };
-    const semaphore = new Semaphore(permits, waitLimit);
+    const semaphore = this.undividedQueue(permits);
     this.#wholes.set(semaphore, permits);
     return semaphore;
+  }
+
+  /** Like `queue`, but the gateway of each thread keeps all these permits. */
+  undividedQueue(permits: number): Semaphore {
+    const waitLimit = { timers: this.#timers, timeoutMs: this.#timeoutMs, error: busy };
+    return new Semaphore(permits, waitLimit);
   }
 
   divide(gateways: number): void {

@@ -29,7 +29,10 @@ export interface S3Settings {
    * Bodies that stream at full speed, downloads only in the first half. Others go range by range.
    */
   readonly maxTransfers: number;
-  /** Pages of listings, and uploads of 16 KiB to 1 MiB, in memory at a time. Others wait. */
+  /**
+   * Pages of listings, and uploads of 16 KiB to 1 MiB, in memory at a time. Others wait. On each
+   * thread, uploads above 256 KiB take at most a quarter of this number.
+   */
   readonly maxBuffers: number;
   /** XML requests above 256 KiB in memory at a time. Others wait. */
   readonly maxLargeDocuments: number;

@@ -8,6 +8,11 @@ import type { Payload } from './payload.js';
 
 /** An upload that announces at most this length is received whole, and then written. */
 export const WHOLE_BODY_BYTES = 1024 * 1024;
+/**
+ * A longer body also takes one of `largeBodies`. With its ciphertext and its parity, a body needs
+ * about three times its length, which is too much for all `buffers` at `WHOLE_BODY_BYTES`.
+ */
+const SMALL_BODY_BYTES = 256 * 1024;
 
 export interface Verified {
   readonly bytes: Uint8Array;
@@ -21,7 +26,7 @@ export interface Verified {
 export class WholeBody {
   #verified: Promise<Verified> | undefined;
   #lent: Uint8Array | undefined;
-  #slots: Services['buffers'] | undefined;
+  readonly #held: Services['buffers'][] = [];
 
   /** The bytes are valid until `release`. A later call gets the same result or failure. */
   read(call: Call, payload: Payload, names: readonly DigestName[]): Promise<Verified> {
@@ -31,9 +36,8 @@ export class WholeBody {
 
   release(): void {
     loanOf(this.#lent)?.release();
-    this.#slots?.release();
     this.#lent = undefined;
-    this.#slots = undefined;
+    for (const slots of this.#held.splice(0)) slots.release();
   }
 
   async #read(call: Call, payload: Payload, names: readonly DigestName[]): Promise<Verified> {
@@ -46,12 +50,14 @@ export class WholeBody {
   }
 
   async #receive(call: Call, payload: Payload, length: number): Promise<Uint8Array> {
-    const { slabs, buffers } = call.services;
+    const { slabs, buffers, largeBodies } = call.services;
     using intake = new Intake(payload, call);
     this.#lent = await intake.receiveWhole(length, slabs);
     if (this.#lent === undefined) await intake.fill(Number.POSITIVE_INFINITY);
-    await buffers.acquire();
-    this.#slots = buffers;
+    for (const slots of length > SMALL_BODY_BYTES ? [largeBodies, buffers] : [buffers]) {
+      await slots.acquire();
+      this.#held.push(slots);
+    }
     return this.#lent ?? (await readAll(intake, length));
   }
 }

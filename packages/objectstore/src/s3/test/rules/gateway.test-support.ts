@@ -92,6 +92,33 @@ export function describeGateway(store: TestStore): void {
       for (const one of downloads) assert.ok(large.equals((await collect(one)).bytes));
     });
 
+    it('S3-68: gives a quarter of its buffers to uploads above 256 KiB', async () => {
+      const b = await store.bucket();
+      const [small, large] = [randomBytes(256 * 1024), randomBytes(MIB)];
+      let [begun, isStalled] = [0, true];
+      const data = dataWith({
+        async write(source, options) {
+          if ((source as Uint8Array).length === large.length) {
+            begun++;
+            await eventually('the disk continues', () => !isStalled);
+          }
+          return await store.data.write(source, options);
+        },
+      });
+      await using gateway = await store.gateway({ data, settings: { maxBuffers: 8 } });
+      const { client } = gateway;
+      for (let round = 0; round < 2; round++) {
+        [begun, isStalled] = [0, true];
+        const uploads = Array.from({ length: 6 }, (_, n) => client.put(`${b}/${n}`, large));
+        await eventually('two are written', () => begun >= 2);
+        for (let n = 0; n < 5; n++) await client.put(`${b}/small`, small);
+        const begunInStall = begun;
+        isStalled = false;
+        await Promise.all(uploads);
+        assert.equal(begunInStall, 2);
+      }
+    });
+
     it('S3-68: keeps a slow upload on the disk, and refuses one when that is full', async () => {
       const b = await store.bucket();
       await using gateway = await store.gateway({ settings: { maxSpoolBytes: 64 * 1024 } });
