@@ -69,7 +69,10 @@ interface Routed extends Pick<Call, 'request' | 'client' | 'keptBody'> {
   readonly route: Route;
   readonly credentials: RequestCredentials | undefined;
   readonly session: Session | undefined;
-  /** A signature is judged at this time, also if the request is judged again after its body. */
+  /**
+   * A signature, a session and the conditions of policies are judged at this time, also if the
+   * request is judged again after its body.
+   */
   readonly arrivedMs: number;
 }
 
@@ -197,7 +200,7 @@ export class Handler {
   async #perform(trace: Trace, routed: Routed, found: Found, ifRevision?: number): Promise<void> {
     const { services } = this.#options;
     const { exchange, notes } = trace;
-    const { request, route, credentials, session, client, keptBody } = routed;
+    const { request, route, credentials, session, client, keptBody, arrivedMs } = routed;
     const id = credentials?.accessKeyId;
     const { bucket, key: object, upload, level = 1 } = found;
     if (notes) notes.storedKeyId = found.accessKey?.id;
@@ -205,18 +208,18 @@ export class Handler {
     if (cors) exchange.commonHeaders.push(...corsHeaders(cors, request));
     const nowMs = services.runtime.clock.wallTimeMs();
     const verify = (secret: string) =>
-      verifyWith(secret, (one) => credentials?.verify(one, routed.arrivedMs));
+      verifyWith(secret, (one) => credentials?.verify(one, arrivedMs));
     const [accessKey, verifier] =
       id === undefined
         ? []
-        : authenticate(id, { accessKey: found.accessKey, session }, nowMs, verify);
+        : authenticate(id, { accessKey: found.accessKey, session }, nowMs, verify, arrivedMs);
     const signing = credentials?.signing;
     const call: Call = {
       services,
       exchange,
       request,
       operation: route.name,
-      timeMs: nowMs,
+      timeMs: arrivedMs,
       rights: new HeldRights(services, services.settings.recheckMs),
       accessKey,
       signing,

@@ -25,12 +25,16 @@ export function readSession(accessKeyId: string, token: string | undefined): Ses
   return isOwn ? claims : undefined;
 }
 
-/** The caller, if `verify` accepts the secret that it must have signed with. */
+/**
+ * The caller, if `verify` accepts the secret that it must have signed with. The access key must be
+ * usable at `nowMs`. A session must only have been valid when the request arrived.
+ */
 export function authenticate<Result>(
   accessKeyId: string,
   found: { readonly accessKey: AccessKey | undefined; readonly session: Session | undefined },
   nowMs: number,
   verify: (secret: string) => Result,
+  arrivedMs = nowMs,
 ): [CallerKey, Result] {
   const { accessKey, session } = found;
   if (accessKey === undefined || (accessKey.signIn && !session))
@@ -43,7 +47,7 @@ export function authenticate<Result>(
     throw new S3Error('InvalidAccessKeyId', `This access key ${why}. Use another.`);
   }
   if (session === undefined) return [accessKey, result];
-  if (nowMs >= session.expiresMs) {
+  if (arrivedMs >= session.expiresMs) {
     throw new S3Error('ExpiredToken', 'These temporary credentials have expired. Get new ones.');
   }
   const sessionPolicy = session.policy;

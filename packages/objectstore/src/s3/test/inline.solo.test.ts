@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { after, test } from 'node:test';
 import { nodeRuntime } from 'kontiki';
+import { createSession } from '../../client/access/sessions.js';
 import { inlineOf } from '../../model/inline.js';
 import { S3_VOLUME } from '../../model/namespace.js';
 import { CURRENT, type OmClient, type WrittenData } from '../../rpc/api/om-api.js';
-import { digest, type HttpClient, outcome } from './http-client.test-support.js';
+import { digest, HttpClient, outcome } from './http-client.test-support.js';
 import { eventually, startTestStore, type TestStore, versioning } from './store.test-support.js';
 
 /** Its OM moves nothing unless a reader needs a block. */
@@ -145,8 +146,8 @@ for (const bytes of [1, 20_000, 1024 * 1024]) {
   });
 }
 
-test('a PUT that begins again keeps the time at which it has arrived (O-36a)', async () => {
-  const bucket = await store.bucket();
+/** Sends a PUT whose body takes 20 minutes, and whose bucket has changed since the last PUT. */
+async function putSlowlyAgain(bucket: string, credentials = store.credentials): Promise<string> {
   const real = nodeRuntime();
   let [stepMs, offsetMs] = [0, 0];
   const clock = { nowMs: () => real.clock.nowMs(), wallTimeMs: () => Date.now() + offsetMs };
@@ -157,12 +158,43 @@ test('a PUT that begins again keeps the time at which it has arrived (O-36a)', a
     },
   } as OmClient;
   await using gateway = await store.gateway({ om, runtime: { ...real, clock } });
-  await gateway.client.put(`${bucket}/a`, 'first');
+  const client = new HttpClient(gateway.port, credentials);
+  await client.put(`${bucket}/a`, 'first');
   await store.alice.put(`${bucket}?versioning`, versioning('Enabled'));
-  // The body has taken longer than a signature is valid.
   stepMs = 20 * 60_000;
-  await gateway.client.put(`${bucket}/b`, 'second');
+  return outcome(await client.send('PUT', `${bucket}/b`, { body: 'second' }));
+}
+
+test('a PUT that begins again keeps the time at which it has arrived (O-36a)', async () => {
+  const bucket = await store.bucket();
+  assert.equal(await putSlowlyAgain(bucket), '200');
   assert.equal(`${await bytesAt(`${bucket}/b`)}`, 'second');
+});
+
+test('policies see the time of arrival of a PUT that begins again (O-36a)', async () => {
+  const bucket = await store.bucket();
+  const denial = {
+    Effect: 'Deny',
+    Principal: '*',
+    Action: 's3:PutObject',
+    Resource: `arn:aws:s3:::${bucket.slice(1)}/*`,
+    Condition: { NumericGreaterThan: { 's3:signatureAge': '600000' } },
+  };
+  const body = JSON.stringify({ Version: '2012-10-17', Statement: [denial] });
+  await store.alice.expect(204, `PUT ${bucket}?policy`, { body });
+  assert.equal(await putSlowlyAgain(bucket), '200');
+});
+
+test('a PUT that begins again outlasts its session, and not its access key (O-36a)', async () => {
+  const [parentId, expiresMs] = [store.credentials.accessKeyId, Date.now() + 15 * 60_000];
+  const lookup = { volume: S3_VOLUME, accessKeyId: parentId, ...CURRENT };
+  const { accessKey } = await store.om.call('lookup', lookup);
+  const { id, secret, token } = createSession(accessKey!, { expiresMs }, nodeRuntime().random);
+  const session = { accessKeyId: id, secretAccessKey: secret, sessionToken: token };
+  assert.equal(await putSlowlyAgain(await store.bucket(), session), '200');
+  await store.om.call('createManagedKey', { id: 'expiring', secret, parentId, expiresMs });
+  const account = { accessKeyId: 'expiring', secretAccessKey: secret };
+  assert.equal(await putSlowlyAgain(await store.bucket(), account), '403 InvalidAccessKeyId');
 });
 
 test('a wrong body is judged by a new lookup, and is not read again (O-36a)', async () => {
