@@ -8,6 +8,7 @@ import { storedSizeOf } from '../../model/segments.js';
 import type { WrittenData } from '../../rpc/api/om-api.js';
 import { type BucketCall, type Call, hold, type Services, TINY_BODY_BYTES } from '../call.js';
 import { S3Error } from '../errors.js';
+import { clientGone } from '../http/exchange.js';
 import { countOf } from '../http/request.js';
 import { type InlineOffers, inlineDataOf } from '../inline-offers.js';
 import type { OpenCipher } from '../operations/encryption.js';
@@ -163,6 +164,8 @@ async function finish<Result>(
   const checksum = checksumOf(digests, algorithm);
   try {
     await call.rights.confirm(call.accessKey);
+    // A client that has timed out may have repeated the upload, and then changed the key again.
+    if (call.exchange.isGone) throw clientGone();
     return await commit(checksum === undefined ? { data, etag } : { data, etag, checksum });
   } catch (error) {
     call.services.data.discard(data);

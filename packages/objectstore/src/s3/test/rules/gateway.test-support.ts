@@ -201,6 +201,37 @@ export function describeGateway(store: TestStore): void {
       assert.equal((await alice.get(`${b}/k`)).text, 'old');
     });
 
+    for (const bytes of [20_000, MIB, 2 * MIB]) {
+      it(`commits no upload of ${bytes} bytes whose client has left during a stall`, async () => {
+        const b = await store.bucket();
+        let [isWritten, isStalled, discarded] = [false, true, 0];
+        const data = dataWith({
+          async write(source, options) {
+            const written = await store.data.write(source, options);
+            isWritten = true;
+            await eventually('the stall ends', () => !isStalled);
+            return written;
+          },
+          discard(written) {
+            discarded++;
+            store.data.discard(written);
+          },
+        });
+        await using gateway = await store.gateway({ data });
+        const body = Buffer.alloc(bytes, 'abandoned');
+        using wire = await gateway.client.begin('PUT', `${b}/k`, { body });
+        wire.socket.write(body);
+        await eventually('the block is written', () => isWritten);
+        wire.socket.destroy();
+        await eventually('the client has left', () => gateway.metric('connections') === 0);
+        await alice.put(`${b}/k`, 'newer');
+        isStalled = false;
+        const stored = async () => (await alice.get(`${b}/k`)).text.slice(0, 9);
+        await eventually('its end', async () => discarded > 0 || (await stored()) !== 'newer');
+        assert.deepEqual([await stored(), discarded], ['newer', 1]);
+      });
+    }
+
     it('stops reading for a client that does not read, and then drops it', async () => {
       const b = await store.bucket();
       await alice.put(`${b}/k`, 'data');
