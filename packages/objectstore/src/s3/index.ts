@@ -44,7 +44,7 @@ export interface GatewayTeam extends Pick<AcceptorOptions, 'source' | 'handOver'
 
 /** What the node does with a gateway that is one of several. */
 export interface GatewayMember extends Steering {
-  /** Keeps to this part of each limit for which requests wait. */
+  /** Keeps to this part of each limit for which requests wait, besides what the others leave. */
   divideLimits(gateways: number): void;
   /** Its open connections, and the requests that it has served since the last call or serves. */
   takeLoad(): { readonly connections: number; readonly requests: number };
@@ -131,16 +131,15 @@ function domainsOf({ domains = [] }: S3GatewayOptions): string[] {
 /** The permits and buffers that requests share, apart from those of streaming transfers. */
 function sharedResourcesOf(settings: typeof DEFAULT_S3_SETTINGS, limits: Limits, runtime: Runtime) {
   const { timers } = runtime;
-  const limiter = (permits: number) => limits.queue(permits);
   return {
-    bursts: limiter(BURSTS),
-    ranges: limiter(RANGES),
-    copies: limiter(settings.maxTransfers),
-    buffers: limiter(settings.maxBuffers),
+    bursts: limits.queue('bursts', BURSTS),
+    ranges: limits.queue('ranges', RANGES),
+    copies: limits.queue('copies', settings.maxTransfers),
+    buffers: limits.queue('buffers', settings.maxBuffers),
     // Each thread has memory of its own, and a share of so few slots would leave it idle.
     largeBodies: limits.undividedQueue(Math.ceil(settings.maxBuffers / 4)),
-    largeDocuments: limiter(settings.maxLargeDocuments),
-    slowRanges: limiter(SLOW_RANGES),
+    largeDocuments: limits.queue('largeDocuments', settings.maxLargeDocuments),
+    slowRanges: limits.queue('slowRanges', SLOW_RANGES),
     slowDownloads: new Set() as Services['slowDownloads'],
     slowReads: new Turnstile(SLOW_PER_TICK, timers),
     slowWrites: new Turnstile(SLOW_PER_TICK, timers),
@@ -197,8 +196,8 @@ export async function startS3Gateway(options: S3GatewayOptions): Promise<S3Gatew
   const { om, data, host, tls, metrics, runtime, logger } = options;
   const settings = { ...DEFAULT_S3_SETTINGS, ...options.settings };
   const { team = { tally: new Tally() } } = options;
-  const limits = new Limits(settings.queueTimeoutMs, runtime.timers);
-  const requests = limits.queue(settings.maxRequests);
+  const limits = new Limits(settings.queueTimeoutMs, runtime.timers, team.tally);
+  const requests = limits.queue('requests', settings.maxRequests);
   const spool = new Spool(options.spool, settings.maxSpoolBytes, runtime.random, team.tally);
   let isClosing = false;
   const services: Services = {

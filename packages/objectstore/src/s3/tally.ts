@@ -8,8 +8,15 @@ const COLUMNS = [
   'transfers',
   'listeners',
   'spoolSlots',
-  'requests',
   'tinyUploads',
+  // The permits that each gateway had in use at its last check. See `Limits`.
+  'requests',
+  'bursts',
+  'ranges',
+  'slowRanges',
+  'copies',
+  'buffers',
+  'largeDocuments',
 ] as const;
 
 export type Column = (typeof COLUMNS)[number];

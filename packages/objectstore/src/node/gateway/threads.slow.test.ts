@@ -230,6 +230,33 @@ describe('gateway threads', { skip: !hasThreads }, () => {
     assert.equal(store.threads.size, 0);
   });
 
+  it('serve as many requests on one thread as the limit of the node allows', async () => {
+    const real = machineThreads()!;
+    const lookedUp = new Set<string>();
+    let starts = 0;
+    // The one thread that starts gets all connections, and its requests wait for their lookups.
+    const start: ThreadPlatform['start'] = (events) => {
+      if (++starts > 1) throw new Error('the system refused a new thread');
+      return real.start({
+        ...events,
+        onMessage({ text, attachments }) {
+          const others = (JSON.parse(text) as unknown[]).filter((item) => {
+            const [key] = /held-\d/.exec(JSON.stringify(item)) ?? [];
+            if (key !== undefined) lookedUp.add(key);
+            return key === undefined;
+          });
+          events.onMessage({ text: JSON.stringify(others), attachments });
+        },
+      });
+    };
+    await using store = await startThreadedNode({
+      settings: { minThreads: 2, maxRequests: 4, closeGraceMs: 10 },
+      platform: { start },
+    });
+    for (const n of [1, 2, 3, 4]) await store.client.begin('GET', `/bucket/held-${n}`, {});
+    await eventually('four requests at a time', () => lookedUp.size === 4);
+  });
+
   it('get the time at a stop to give up an upload whose OM does not answer', async () => {
     const real = machineThreads()!;
     let lastCall = '';
