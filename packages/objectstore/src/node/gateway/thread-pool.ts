@@ -84,7 +84,7 @@ export class ThreadPool {
   async start(own: GatewayMember): Promise<void> {
     this.#own = own;
     this.#scheduleCheck();
-    this.#resize();
+    this.#resize(this.#freeRows.length);
     await Promise.all([...this.#links].map(({ started }) => started));
     await this.#steer();
   }
@@ -136,8 +136,9 @@ export class ThreadPool {
     if (own !== undefined && loads.length === this.#demand.threads) {
       this.#demand.observe(loads.length === 0 ? [own] : loads, () => platform.spareCores());
     }
-    if (this.#pauseChecks > 0) this.#pauseChecks--;
-    else this.#resize();
+    const isPaused = this.#pauseChecks > 0;
+    if (isPaused) this.#pauseChecks--;
+    this.#resize(isPaused ? 0 : this.#freeRows.length);
     void this.#steer();
   }
 
@@ -145,13 +146,16 @@ export class ThreadPool {
     return { ...this.#options.conditions(), threads: Math.max(1, this.#demand.threads) };
   }
 
-  #resize(): void {
+  /** `room` is the number of threads that may start now. */
+  #resize(room: number): void {
     const running = this.#in('starting', 'serving');
+    // The load is judged only while all wanted threads serve, so none would end without this.
+    this.#demand.limitTo(Math.max(this.#options.settings.minThreads, running.length + room));
     for (const link of running.slice(this.#demand.threads)) {
       if (link.state === 'serving') link.retire();
     }
     // A thread that starts copies the descriptor, which must stay the same meanwhile.
-    if (this.#accepts === 'changing') return;
+    if (room === 0 || this.#accepts === 'changing') return;
     for (const row of this.#freeRows.splice(0, this.#demand.threads - running.length)) {
       try {
         this.#startThread(row);
