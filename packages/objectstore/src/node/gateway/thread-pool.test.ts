@@ -116,3 +116,18 @@ describe('a pool that cannot start all the threads that its load asks for', () =
     deepEqual([machine.threads, serving()], [8, 0]);
   });
 });
+
+describe('the main thread of a pool that shares its socket', () => {
+  it('tries again to leave the connections to the threads after a failure', async () => {
+    const { own, run } = await startPool();
+    const calls: boolean[] = [];
+    own.setAccepting = async (isAccepting) => {
+      if (calls.push(isAccepting) <= 2) throw new Error('no child process can run');
+    };
+    await run(1, 100);
+    deepEqual(calls, [false]);
+    await run(1, 3000);
+    await run(0, 125);
+    deepEqual(calls, [false, false, false, true]);
+  });
+});

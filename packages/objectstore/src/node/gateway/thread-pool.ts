@@ -61,7 +61,8 @@ export class ThreadPool {
    * Whether the main thread accepts from a shared socket. It is `changing` while that is copied.
    */
   #accepts: boolean | 'changing' = true;
-  #mayPark = true;
+  /** After a failure, the main thread continues to accept for this many checks. */
+  #parkPauseChecks = 0;
   #isClosed = false;
 
   constructor(options: ThreadPoolOptions) {
@@ -139,6 +140,7 @@ export class ThreadPool {
     const isPaused = this.#pauseChecks > 0;
     if (isPaused) this.#pauseChecks--;
     this.#resize(isPaused ? 0 : this.#freeRows.length);
+    if (this.#parkPauseChecks > 0) this.#parkPauseChecks--;
     void this.#steer();
   }
 
@@ -232,14 +234,14 @@ export class ThreadPool {
     const accepts = this.#accepts;
     if (this.#options.platform.accepting === 'handOver') return;
     if (accepts === 'changing' || accepts === isNeeded) return;
-    if (!isNeeded && (!this.#mayPark || this.#in('starting').length > 0)) return;
+    if (!isNeeded && (this.#parkPauseChecks > 0 || this.#in('starting').length > 0)) return;
     this.#accepts = 'changing';
     try {
       await own.setAccepting(isNeeded);
       this.#accepts = isNeeded;
     } catch (error) {
       this.#accepts = accepts;
-      this.#mayPark = false;
+      this.#parkPauseChecks = MAX_PAUSE_CHECKS;
       const text = `s3: the main thread keeps its share of the connections: ${messageOf(error)}`;
       if (!this.#isClosed) this.#options.logger.log('warn', text);
     }
