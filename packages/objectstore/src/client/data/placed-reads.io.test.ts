@@ -98,6 +98,21 @@ test('a stale place gives the right bytes and marks nothing (O-19a)', async () =
   assert.equal(node.metric('corruptions'), 0);
 });
 
+test('a reader gets no shared memory from a datanode whose ports have threads', async () => {
+  await using cluster = await Datanodes.start(1, { settings: { portThreads: 1 } });
+  const block = await cluster.write(await cluster.pipeline(), CONTAINER, 3 * MIB);
+  const path = `${cluster.node(0).containerDirectory(CONTAINER)}/none.block`;
+  await using reader = readerOf(cluster, { place: (place) => ({ ...place, path }) });
+  const parts: Uint8Array[] = [];
+  for await (const part of reader.placed.read({ block, start: 0, end: 3 * MIB }, undefined)!) {
+    // This refuses shared memory, and so does `fetch`.
+    await crypto.subtle.digest('SHA-256', part as Uint8Array<ArrayBuffer>);
+    parts.push(part);
+  }
+  assert.ok(Buffer.concat(parts).equals(cluster.bytesOf(block)));
+  assert.equal(reader.fallbackBytes, 3 * MIB);
+});
+
 test('the datanode reports a corrupt block, and its repaired file is read again', async () => {
   await using cluster = await Datanodes.start(1);
   const [node, pipeline] = [cluster.node(0), await cluster.pipeline()];

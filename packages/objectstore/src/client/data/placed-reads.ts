@@ -138,10 +138,21 @@ class PlacedRead implements AsyncIterableIterator<Uint8Array, undefined> {
     const { block } = this.#range;
     const start = this.#position;
     const end = Math.min(this.#range.end, start - (start % FALLBACK_BYTES) + FALLBACK_BYTES);
-    const value = await unlessAborted(this.#blocks.read({ block, start, end }), this.#signal);
+    const bytes = await unlessAborted(this.#blocks.read({ block, start, end }), this.#signal);
     this.#position = end;
-    return { done: false, value };
+    return { done: false, value: unshared(bytes) };
   }
+}
+
+/**
+ * A datanode reads into shared memory while its ports have threads. The chunks of a download reach
+ * the user's code, where `fetch` and `crypto.subtle` would refuse that memory.
+ */
+function unshared(bytes: Uint8Array): Uint8Array {
+  if (!(bytes.buffer instanceof SharedArrayBuffer)) return bytes;
+  const copy = Buffer.from(bytes);
+  loanOf(bytes)?.release();
+  return copy;
 }
 
 export class PlacedReads {
