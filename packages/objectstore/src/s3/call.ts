@@ -96,6 +96,8 @@ export type CallerKey = EffectiveKey & {
 /** An authenticated or anonymous request. */
 export interface Call {
   readonly services: Services;
+  /** Every write of the request goes through this client, which gives up when the caller has. */
+  readonly om: Services['om'];
   readonly exchange: Exchange;
   readonly request: S3Request;
   /** The name of its route. */
@@ -146,7 +148,7 @@ export function requireCurrent({ level }: Call, feature: string, since = 2): voi
 /** Changes settings that 0.1.0 lacks. */
 export async function changeBucket(call: BucketCall, feature: string, set: BucketSettings) {
   requireCurrent(call, feature);
-  await call.services.om.call('updateBucket', { ...refOf(call), set });
+  await call.om.call('updateBucket', { ...refOf(call), set });
 }
 
 export function accessKeyOf({ accessKey }: Call): CallerKey {

@@ -27,7 +27,7 @@ function bench() {
     });
   const groups = new CommitGroups({ call } as OmClient, runtime.timers);
   const commit = (key: string, more = {}, level = 5): Promise<string> =>
-    groups.commit({ key, ...more } as KeyCommit, level).then(
+    groups.commit({ key, ...more } as KeyCommit, level, { isGone: false }).then(
       ({ etag }) => etag,
       ({ reason }) => reason,
     );

@@ -14,6 +14,7 @@ import {
   type OmClient,
   type Written,
 } from '../rpc/api/om-api.js';
+import { onBehalfOf, type Requester } from './requester.js';
 
 const GROUP_KEYS = loopSize(MAX_GROUP_KEYS, 3);
 /** The JSON of a group's keys. A larger key is a group of its own. */
@@ -23,6 +24,7 @@ export const SLOW_GROUP_MS = 250;
 
 interface Waiting {
   readonly key: KeyCommit;
+  readonly requester: Requester;
   resolve(written: Written): void;
   reject(error: unknown): void;
 }
@@ -42,13 +44,13 @@ export class CommitGroups {
   }
 
   /** `level` is that of the OM. While a member runs an earlier release, each key goes alone. */
-  commit(key: KeyCommit, level: number): Promise<Written> {
-    if (level < GROUP_LEVEL) return this.#om.call('commitKey', key);
+  commit(key: KeyCommit, level: number, requester: Requester): Promise<Written> {
+    if (level < GROUP_LEVEL) return onBehalfOf(requester, this.#om).call('commitKey', key);
     return new Promise((resolve, reject) => {
       const characters = JSON.stringify(key).length;
       if (this.#characters + characters > GROUP_CHARACTERS) this.#send();
       this.#characters += characters;
-      if (this.#waiting.push({ key, resolve, reject }) === GROUP_KEYS) this.#send();
+      if (this.#waiting.push({ key, requester, resolve, reject }) === GROUP_KEYS) this.#send();
       else this.#sendSoon();
     });
   }
@@ -76,8 +78,9 @@ export class CommitGroups {
     };
     const timer = this.#timers.schedule(SLOW_GROUP_MS, letNextGo);
     this.#latest = timer;
-    // The client repeats the same group under the same request id, so no key takes effect twice.
-    this.#om.call('commitKeys', { keys: group.map(({ key }) => key) }).then(
+    const argsOfRetry = () => (group.every(isAbandoned) ? undefined : argsOf(group));
+    // The client repeats the same keys under the same request id, so no key takes effect twice.
+    this.#om.call('commitKeys', argsOf(group), { argsOfRetry }).then(
       ({ results }) => {
         letNextGo();
         for (const [n, waiting] of group.entries()) settle(waiting, results[n]);
@@ -88,6 +91,15 @@ export class CommitGroups {
       },
     );
   }
+}
+
+const isAbandoned = ({ requester }: Waiting): boolean => requester.isGone;
+
+/** An abandoned key keeps its position, since the reply may be that to an earlier attempt. */
+function argsOf(group: readonly Waiting[]) {
+  const keys = group.map(({ key }) => key);
+  if (!group.some(isAbandoned)) return { keys };
+  return { keys, abandoned: group.flatMap((waiting, n) => (isAbandoned(waiting) ? [n] : [])) };
 }
 
 function settle({ resolve, reject }: Waiting, result: CommitResult | undefined): void {

@@ -43,6 +43,7 @@ import { isStsRequest, serveSts, stsErrorReply } from './operations/sts.js';
 import { plainRequest } from './plain-request.js';
 import { isCurrent, isPublicIfCurrent } from './public-version.js';
 import { type Found, RecentLookups, recentNameOf } from './recent-lookups.js';
+import { onBehalfOf } from './requester.js';
 import { type Route, routeOf } from './routes.js';
 import { accessLogLine, recordOf, type Trace } from './telemetry.js';
 
@@ -216,6 +217,7 @@ export class Handler {
     const signing = credentials?.signing;
     const call: Call = {
       services,
+      om: onBehalfOf(exchange, services.om) as Services['om'],
       exchange,
       request,
       operation: route.name,

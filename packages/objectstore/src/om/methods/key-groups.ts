@@ -4,13 +4,14 @@ import * as v from 'valibot';
 import type { Command } from '../../db/definition.js';
 import { isRefusal } from '../../db/executor.js';
 import type { Reader } from '../../db/types.js';
-import { type ErrorRecord, toErrorRecord } from '../../model/errors.js';
+import { type ErrorRecord, StoreError, toErrorRecord } from '../../model/errors.js';
 import {
   type CommitResult,
   GROUP_LEVEL,
   type KeyCommit,
   MAX_GROUP_KEYS,
 } from '../../rpc/api/om-api.js';
+import { count } from '../../rpc/control/parse.js';
 import { fields, type PreparedCommand } from './method-types.js';
 import { listOf } from './schemas.js';
 
@@ -21,7 +22,10 @@ import { listOf } from './schemas.js';
 type Member = KeyCommit | { readonly error: ErrorRecord };
 type Group = { readonly keys: readonly Member[] };
 
-const parseList = fields<{ keys: unknown[] }>({ keys: listOf(v.unknown(), MAX_GROUP_KEYS) });
+const parseList = fields<{ keys: unknown[]; abandoned?: number[] }>({
+  keys: listOf(v.unknown(), MAX_GROUP_KEYS),
+  abandoned: v.optional(listOf(count, MAX_GROUP_KEYS)),
+});
 
 function orRefusal(check: () => KeyCommit): Member {
   try {
@@ -33,7 +37,12 @@ function orRefusal(check: () => KeyCommit): Member {
 }
 
 export function parseGroup(args: unknown, parseKey: (key: unknown) => KeyCommit): Group {
-  return { keys: parseList(args).keys.map((key) => orRefusal(() => parseKey(key))) };
+  const { keys, abandoned } = parseList(args);
+  const parse = (key: unknown, position: number): KeyCommit => {
+    if (!abandoned?.includes(position)) return parseKey(key);
+    throw new StoreError('Unavailable', 'the client has left before its key was committed');
+  };
+  return { keys: keys.map((key, position) => orRefusal(() => parse(key, position))) };
 }
 
 /** `admit` runs on the leader. It returns what is logged for a key, or throws its refusal. */

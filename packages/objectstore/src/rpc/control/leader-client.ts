@@ -91,7 +91,7 @@ export class LeaderClient<Api> implements ServiceClient<Api> {
   ): Promise<ResultOf<Api, Name>> {
     const { service, clusterId, runtime } = this.#options;
     const requestId = options.requestId ?? this.#idPrefix + (++this.#lastId).toString(36);
-    const request = { clusterId, service, method, requestId, args };
+    let request: ControlRequest = { clusterId, service, method, requestId, args };
     const timeoutMs = options.timeoutMs ?? this.#options.timeoutMs ?? DEFAULT_CALL_TIMEOUT_MS;
     const startMs = runtime.clock.nowMs();
     let failures: Failures | undefined;
@@ -121,6 +121,11 @@ export class LeaderClient<Api> implements ServiceClient<Api> {
         // A leader that refuses a call is asked again less often than members during an election.
         const pauseMs = backoffMs(attempt, isRedirected ? MAX_PAUSE_MS : undefined);
         await sleep(runtime, pauseMs, options.signal);
+      }
+      if (options.argsOfRetry !== undefined) {
+        request = { ...request, args: options.argsOfRetry() };
+        const spentMs = Math.round(runtime.clock.nowMs() - startMs);
+        if (request.args === undefined) throw timedOut(service, method, spentMs, failures.errors);
       }
       route = this.#route(failures);
     }

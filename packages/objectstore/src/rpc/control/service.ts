@@ -25,6 +25,11 @@ export interface CallOptions {
    * result. At most 64 ASCII characters. Default: a new id for each call.
    */
   readonly requestId?: string | undefined;
+  /**
+   * Gives the arguments of each attempt after the first. If it returns undefined, the call fails as
+   * `Unavailable`, and as after a timeout, an earlier attempt may still take effect.
+   */
+  readonly argsOfRetry?: (() => unknown) | undefined;
 }
 
 /** Calls a service. It finds the leader, and retries until the timeout. */

@@ -166,8 +166,12 @@ export interface WriteCommands {
   /**
    * Commits up to `MAX_GROUP_KEYS` keys in one log entry, in the order of the list (spec: O-38).
    * Each has the result or the refusal that `commitKey` would give it. From level 5.
+   * `abandoned` has the positions of the keys whose clients have left. Those keys are refused as
+   * `Unavailable`, unless an earlier attempt has committed them. A leader of 0.5.0 ignores it.
    */
-  commitKeys(args: { keys: readonly KeyCommit[] }): { results: readonly CommitResult[] };
+  commitKeys(args: { keys: readonly KeyCommit[]; abandoned?: readonly number[] }): {
+    results: readonly CommitResult[];
+  };
   /**
    * Replaces inline bytes by leased blocks with the same bytes. A block is `spare`, and is freed,
    * if those are gone; `expired` means that its lease no longer holds it.

@@ -33,7 +33,7 @@ export class AdminCall {
   constructor(call: Call) {
     const key = accessKeyOf(call);
     this.services = call.services;
-    this.om = call.services.om;
+    this.om = call.om;
     this.access = new AdminAccess(key, commonValuesOf(call));
     this.identities = new IdentityAdmin(this.om, this.access);
     this.caller = callerOf(key);

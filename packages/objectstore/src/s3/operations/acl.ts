@@ -109,7 +109,7 @@ async function toStored(
     user && user !== owner && user !== call.bucket?.owner ? [user] : [],
   );
   const [unknown] =
-    users.length === 0 ? [] : (await call.services.om.call('findUnknownUsers', { users })).users;
+    users.length === 0 ? [] : (await call.om.call('findUnknownUsers', { users })).users;
   if (unknown === undefined) return { isPublic, grants };
   const code = unknown.includes('@') ? 'UnresolvableGrantByEmailAddress' : 'InvalidArgument';
   throw new S3Error(code, `No user is named ${JSON.stringify(unknown.slice(0, 256))}.`);
@@ -228,7 +228,7 @@ export function getBucketAcl({ bucket }: BucketCall): Reply {
 
 export async function putBucketAcl(call: BucketCall): Promise<Reply> {
   const set = await requestedAcl(call, 'PutBucketAcl', () => call.bucket);
-  await call.services.om.call('updateBucket', { ...refOf(call), set });
+  await call.om.call('updateBucket', { ...refOf(call), set });
   return {};
 }
 
@@ -246,7 +246,7 @@ export async function putObjectAcl(call: BucketCall): Promise<Reply> {
   const acl = await requestedAcl(call, action, () => objectOf(call, 'refused'));
   const object = objectOf(call);
   const version = { key, versionId: versionIdOf(query), ifObjectId: object.objectId };
-  const { versionId } = await call.services.om.call(
+  const { versionId } = await call.om.call(
     'updateKey',
     compact({ ...refOf(call), ...version, ...acl }),
   );

@@ -54,7 +54,7 @@ export async function listBuckets(call: Call): Promise<Reply> {
   const pace = pacer(call.services.runtime);
   let after = decodeToken(query.get('continuation-token'));
   do {
-    const page = await call.services.om.call('listBuckets', compact({ ...scope, after }));
+    const page = await call.om.call('listBuckets', compact({ ...scope, after }));
     for (const bucket of page.items) {
       await pace();
       const { name, createdMs } = bucket;
@@ -151,7 +151,7 @@ async function createUnlessExists(
   bucket: string,
   { location, isPublic, ...rest }: Wanted,
 ): Promise<BucketInfo | undefined> {
-  const { om } = call.services;
+  const { om } = call;
   const where = { volume: S3_VOLUME, bucket };
   const settings = compact({ isPublic: isPublic || undefined, ...rest });
   const accessKey = accessKeyOf(call);
@@ -185,7 +185,7 @@ function isAsWanted(bucket: BucketInfo, wanted: Wanted): boolean {
 }
 
 export async function deleteBucket(call: BucketCall): Promise<Reply> {
-  await call.services.om.call('deleteBucket', refOf(call));
+  await call.om.call('deleteBucket', refOf(call));
   return NO_CONTENT;
 }
 
@@ -210,14 +210,14 @@ export async function putBucketVersioning(call: BucketCall): Promise<Reply> {
     throw new S3Error('IllegalVersioningConfigurationException', 'The Status must be specified.');
   }
   const versioning = status === 'Enabled' ? 'enabled' : 'suspended';
-  await call.services.om.call('updateBucket', { ...refOf(call), set: { versioning } });
+  await call.om.call('updateBucket', { ...refOf(call), set: { versioning } });
   return {};
 }
 
 /** The operation that removes a setting. */
 export function deleteSetting(name: keyof BucketSettings) {
   return async (call: BucketCall): Promise<Reply> => {
-    await call.services.om.call('updateBucket', { ...refOf(call), unset: [name] });
+    await call.om.call('updateBucket', { ...refOf(call), unset: [name] });
     return NO_CONTENT;
   };
 }

@@ -80,12 +80,10 @@ export async function completeMultipartUpload(call: BucketCall): Promise<Reply> 
 /** Readers verify the checksum of each part by its number, so such an upload has no gaps. */
 async function checkGaps(call: BucketCall, parts: Completion['parts']): Promise<void> {
   if (parts.every(({ partNumber }, index) => partNumber === index + 1)) return;
-  const upload = await call.services.om
-    .call('getMultipartUpload', uploadRef(call))
-    .catch((error) => {
-      // The completion tells an unknown upload from one that was completed before.
-      if (!isStoreError(error, 'NoSuchUpload')) throw error;
-    });
+  const upload = await call.om.call('getMultipartUpload', uploadRef(call)).catch((error) => {
+    // The completion tells an unknown upload from one that was completed before.
+    if (!isStoreError(error, 'NoSuchUpload')) throw error;
+  });
   if (!upload || !(upload.checksumAlgorithm || parts.some(({ checksum }) => checksum))) return;
   const message = 'With checksums, the part numbers must ascend from 1 without gaps.';
   throw new S3Error('InvalidPartOrder', message);
@@ -97,7 +95,7 @@ async function checkGaps(call: BucketCall, parts: Completion['parts']): Promise<
  * by their MD5 too, so it fails if one was replaced meanwhile.
  */
 async function complete(call: BucketCall, args: Completion): Promise<Written> {
-  const { om } = call.services;
+  const { om } = call;
   const { checksum: claimed, ...rest } = args;
   const algorithm = call.upload && (call.upload.checksumAlgorithm ?? claimed?.algorithm);
   if (algorithm !== undefined && isXxHash(algorithm)) {
@@ -129,7 +127,7 @@ async function combineXxHashes(
   }
   const stored = new Map<number, PartInfo>();
   const pageAfter = (last: PartInfo | undefined) =>
-    call.services.om.call('listParts', {
+    call.om.call('listParts', {
       ...uploadRef(call),
       after: last?.partNumber ?? 0,
       limit: 1000,
@@ -158,7 +156,7 @@ async function contentOf(call: BucketCall, parts: Completion['parts']) {
   const args = { ...uploadRef(call), limit: PARTS_PER_PAGE, withBlocks: true };
   for (let after: number | undefined = 0; after !== undefined; ) {
     const from: number = after;
-    const page = await call.services.om.call('listParts', { ...args, after: from });
+    const page = await call.om.call('listParts', { ...args, after: from });
     for (const part of page.items) {
       if (part.blocks === undefined || etags.get(part.partNumber) !== part.etag) continue;
       etags.delete(part.partNumber);

@@ -268,7 +268,7 @@ async function shareBlocks(call: BucketCall, source: Source, target: NewObject):
   const checksum = await newChecksum(call, source);
   const kms = target.encryption?.cipher.kms ?? (source.object.kms && null);
   const encryption = source.object.encryption === 'customer' ? target.encryption : undefined;
-  return await call.services.om.call('copyKey', {
+  return await call.om.call('copyKey', {
     ...argumentsOf(call, { ...target, encryption }),
     ...compact({ checksum, kms, conditions: writeConditions(headers) }),
     source: compact({

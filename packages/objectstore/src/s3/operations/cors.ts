@@ -41,7 +41,7 @@ export async function putBucketCors(call: BucketCall): Promise<Reply> {
     throw invalidArgument('CORSRule', `There may be at most ${MAX_CORS_RULES} CORS rules.`);
   }
   const cors = rules.map(parseRule);
-  await call.services.om.call('updateBucket', { ...refOf(call), set: { cors } });
+  await call.om.call('updateBucket', { ...refOf(call), set: { cors } });
   return {};
 }
 

@@ -33,7 +33,7 @@ function withBypass(call: BucketCall, key: KeyToDelete, subject = subjectOf(key)
 
 async function deleteKeys(call: BucketCall, keys: readonly KeyToDelete[]) {
   const args = { ...refOf(call), keys, owner: call.accessKey?.user ?? call.bucket.owner };
-  return (await call.services.om.call('deleteKeys', args)).results;
+  return (await call.om.call('deleteKeys', args)).results;
 }
 
 export async function deleteObject(call: BucketCall): Promise<Reply> {

@@ -118,12 +118,10 @@ async function noteAccess(call: BucketCall, { key, versionId }: KeyInfo): Promis
   const method = call.request.method === 'HEAD' ? 'Head' : 'Get';
   const event = { name: `ObjectAccessed:${method}`, key };
   if (!call.bucket.notifications?.some((rule) => isWantedByRule(rule, event, call.level))) return;
-  await call.services.om
-    .call('noteAccess', { ...refOf(call), key, versionId, method })
-    .catch((error) => {
-      // It was deleted since it was looked up, and can still be read.
-      if (!isStoreError(error, 'NoSuchKey', 'NoSuchVersion')) throw error;
-    });
+  await call.om.call('noteAccess', { ...refOf(call), key, versionId, method }).catch((error) => {
+    // It was deleted since it was looked up, and can still be read.
+    if (!isStoreError(error, 'NoSuchKey', 'NoSuchVersion')) throw error;
+  });
 }
 
 export function getObjectAttributes(call: BucketCall): Reply {

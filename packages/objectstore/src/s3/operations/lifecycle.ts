@@ -38,7 +38,7 @@ export async function putBucketLifecycle(call: BucketCall): Promise<Reply> {
   if (new Set(lifecycle.map(({ id }) => id)).size < lifecycle.length) {
     throw invalidArgument('ID', 'Two rules have the same ID.');
   }
-  await call.services.om.call('updateBucket', { ...refOf(call), set: { lifecycle } });
+  await call.om.call('updateBucket', { ...refOf(call), set: { lifecycle } });
   return { headers: MINIMUM_SIZE };
 }
 

@@ -121,7 +121,7 @@ function lastOf<Item extends { key: string }>(page: Listing<Item>): { name?: str
 export async function listObjects(call: BucketCall): Promise<Reply> {
   const list = new ListRequest(call, 'max-keys');
   const marker = call.request.query.get('marker') ?? '';
-  const page = await list.fetch(marker, (args) => call.services.om.call('listKeys', args));
+  const page = await list.fetch(marker, (args) => call.om.call('listKeys', args));
   // boto3 does not decode this one element, so it is encoded only if XML cannot carry it.
   const isPlain = !/[^\t\n\r -\ufffd]/.test(list.prefix);
   const xml = root(
@@ -148,7 +148,7 @@ export async function listObjectsV2(call: BucketCall): Promise<Reply> {
   const token = query.get('continuation-token');
   const startAfter = query.get('start-after');
   const after = decodeToken(token) ?? startAfter;
-  const page = await list.fetch(after, (args) => call.services.om.call('listKeys', args));
+  const page = await list.fetch(after, (args) => call.om.call('listKeys', args));
   const next = endOf(page).name;
   const xml = root(
     'ListBucketResult',
@@ -177,7 +177,7 @@ export async function listObjectVersions(call: BucketCall): Promise<Reply> {
     throw invalidVersionId('version-id-marker');
   }
   const page = await list.fetch(keyMarker, (args) =>
-    call.services.om.call('listVersions', { ...args, ...compact({ afterVersionId }) }),
+    call.om.call('listVersions', { ...args, ...compact({ afterVersionId }) }),
   );
   const end = endOf(page);
   const xml = root(
@@ -209,7 +209,7 @@ export async function listMultipartUploads(call: BucketCall): Promise<Reply> {
   const keyMarker = query.get('key-marker') ?? '';
   const afterUploadId = (keyMarker && query.get('upload-id-marker')) || undefined;
   const page = await list.fetch(keyMarker, (args) =>
-    call.services.om.call('listMultipartUploads', { ...args, ...compact({ afterUploadId }) }),
+    call.om.call('listMultipartUploads', { ...args, ...compact({ afterUploadId }) }),
   );
   const end = lastOf(page);
   const xml = root(

@@ -51,7 +51,7 @@ export async function createMultipartUpload(call: BucketCall): Promise<Reply> {
   }
   const object = await describeNewObject(call, key, headers);
   const values = uploadValuesOf(headers);
-  const upload = await call.services.om.call('createMultipartUpload', {
+  const upload = await call.om.call('createMultipartUpload', {
     ...argumentsOf(call, object),
     ...compact({ checksumAlgorithm, checksumType, values: values.length > 0 ? values : undefined }),
   });
@@ -67,7 +67,7 @@ export async function writePart(
   call: BucketCall,
   payload: Payload,
 ): Promise<{ part: PartInfo; headers: readonly string[] }> {
-  const { om } = call.services;
+  const { om } = call;
   const partNumber = partNumberOf(call.request);
   if (partNumber === undefined) throw invalidArgument('partNumber', 'A part needs a partNumber.');
   const ref = uploadRef(call);
@@ -105,7 +105,7 @@ export async function uploadPart(call: BucketCall): Promise<Reply> {
 
 export async function abortMultipartUpload(call: BucketCall): Promise<Reply> {
   const args = { ...uploadRef(call), ...(call.level >= 4 && { mayRepeat: true }) };
-  await call.services.om.call('abortMultipartUpload', args);
+  await call.om.call('abortMultipartUpload', args);
   return NO_CONTENT;
 }
 
@@ -115,7 +115,7 @@ export async function listParts(call: BucketCall): Promise<Reply> {
   const after = countOf(query, 'part-number-marker') ?? 0;
   const args = { ...uploadRef(call), after, limit: Math.min(maxParts, MAX_PAGE_ENTRIES) };
   await hold(call, call.services.buffers);
-  const { upload, items, isTruncated } = await call.services.om.call('listParts', args);
+  const { upload, items, isTruncated } = await call.om.call('listParts', args);
   const xml = root(
     'ListPartsResult',
     namesXml(call),

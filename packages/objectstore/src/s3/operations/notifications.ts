@@ -95,7 +95,7 @@ export async function putBucketNotification(call: BucketCall): Promise<Reply> {
     throw invalidArgument('Id', `There may be ${MAX_EVENT_RULES} rules.`);
   if (notifications.length > 0) await changeBucket(call, 'notifications', { notifications });
   else if (call.bucket.notifications !== undefined) {
-    await call.services.om.call('updateBucket', { ...refOf(call), unset: ['notifications'] });
+    await call.om.call('updateBucket', { ...refOf(call), unset: ['notifications'] });
   }
   return {};
 }

@@ -153,7 +153,7 @@ export async function putObjectRetention(call: BucketCall): Promise<Reply> {
   const retention = mode && until ? retentionOf(call, mode, until) : null;
   const bypasses = bypassesGovernance(call, { headers });
   const args = compact({ ...ref, retention, bypassesGovernance: bypasses });
-  await call.services.om.call('setLock', args);
+  await call.om.call('setLock', args);
   return {};
 }
 
@@ -161,6 +161,6 @@ export async function putObjectLegalHold(call: BucketCall): Promise<Reply> {
   authorizeEarly(call, 'PutObjectLegalHold');
   const { Status: status } = await readXml(call, LEGAL_HOLD);
   authorize(call, 'PutObjectLegalHold', { headers: new Map([[HOLD, status]]) });
-  await call.services.om.call('setLock', { ...versionRef(call), hasLegalHold: status === 'ON' });
+  await call.om.call('setLock', { ...versionRef(call), hasLegalHold: status === 'ON' });
   return {};
 }

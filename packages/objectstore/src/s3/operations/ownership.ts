@@ -23,6 +23,6 @@ export function getOwnershipControls({ bucket }: BucketCall): Reply {
 export async function putOwnershipControls(call: BucketCall): Promise<Reply> {
   const { Rule } = await readXml(call, OWNERSHIP_CONTROLS);
   const set = { objectOwnership: Rule.ObjectOwnership };
-  await call.services.om.call('updateBucket', { ...refOf(call), set });
+  await call.om.call('updateBucket', { ...refOf(call), set });
   return {};
 }

@@ -23,7 +23,7 @@ export async function putBucketPolicy(call: BucketCall): Promise<Reply> {
   if (!isUtf8(body)) throw new S3Error('MalformedPolicy', 'A policy must be saved as UTF-8.');
   const policy = body.toString().replace(/^\ufeff/, '');
   requireCurrent(call, 'policies');
-  await checkBucketPolicy(call.services.om, policy, call.bucket);
+  await checkBucketPolicy(call.om, policy, call.bucket);
   await changeBucket(call, 'policies', { policy });
   return NO_CONTENT;
 }

@@ -89,9 +89,10 @@ export async function writeObject(
   const confirmed = compact({ ifRevision: call.ifRevision });
   const offers = isTiny(call, payload) ? inlineOffers : undefined;
   const options = { algorithm, encryption, partNumber: 0, offers };
-  const written = await store(call, payload, options, (stored) =>
-    commits.commit(Object.assign(argumentsOf(call, object), stored, more, confirmed), call.level),
-  );
+  const written = await store(call, payload, options, (stored) => {
+    const args = Object.assign(argumentsOf(call, object), stored, more, confirmed);
+    return commits.commit(args, call.level, call.exchange);
+  });
   const reply = writtenHeaders(call.bucket, key, written, attributes);
   reply.push(
     'ETag',

@@ -114,7 +114,7 @@ async function resultForToken(call: Call, parameters: Parameters): Promise<strin
   call.exchange.leaveQueue();
   call.held?.release();
   call.held = undefined;
-  const { key, expiresMs } = await call.services.om.call('signInWithToken', {
+  const { key, expiresMs } = await call.om.call('signInWithToken', {
     token,
     seconds,
     roleArn: parameters.get('RoleArn'),

@@ -63,7 +63,7 @@ export function getBucketTagging({ bucket }: BucketCall): Reply {
 
 export async function putBucketTagging(call: BucketCall): Promise<Reply> {
   const tags = tagsOf((await readXml(call, TAGGING)).TagSet.Tag, MAX_BUCKET_TAGS);
-  await call.services.om.call('updateBucket', { ...refOf(call), set: { tags } });
+  await call.om.call('updateBucket', { ...refOf(call), set: { tags } });
   return NO_CONTENT;
 }
 
@@ -94,5 +94,5 @@ async function setTags(call: BucketCall, action: Action, tags: Pairs): Promise<s
     ? undefined
     : objectId;
   const args = compact({ ...refOf(call), key, versionId: versionIdOf(query), tags, ifObjectId });
-  return versionHeaders(call.bucket, (await call.services.om.call('updateKey', args)).versionId);
+  return versionHeaders(call.bucket, (await call.om.call('updateKey', args)).versionId);
 }

@@ -24,8 +24,8 @@ export const KEY_GROUP_ROWS: readonly Row[] = [
   [
     'groups: a group that is slow is sent again under another id',
     GATEWAY,
-    "this.#om.call('commitKeys', { keys: group.map(({ key }) => key) })",
-    `this.#om.call('commitKeys', { keys: group.map(({ key }) => key) }, { timeoutMs: 300 })
-      .catch(() => this.#om.call('commitKeys', { keys: group.map(({ key }) => key) }))`,
+    "this.#om.call('commitKeys', argsOf(group), { argsOfRetry })",
+    `this.#om.call('commitKeys', argsOf(group), { argsOfRetry, timeoutMs: 300 })
+      .catch(() => this.#om.call('commitKeys', argsOf(group), { argsOfRetry }))`,
   ],
 ];
