@@ -1,10 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createCertificateAuthority } from '../runtime/certificates.js';
-import { TEST_LIMITS } from './conformance/harness.test-support.js';
+import { eventually } from '../testing/eventually.js';
+import { bytes, ECHO, open, TEST_LIMITS } from './conformance/harness.test-support.js';
 import { TlsConfigurationError } from './grpc/errors.js';
 import { GrpcTransport } from './grpc/transport.js';
 import { RenewableTls } from './renewable-tls.js';
+import { ReplaceableChannel } from './replaceable-channel.js';
+import { testPool } from './threads/elastic/pool.test-support.js';
+import { ThreadedTransport } from './threads/transport.js';
+import { CA, MEMBER, NEEDS_OPENSSL, OpenSsl } from './tls/openssl.test-support.js';
 import { type RpcStatus, StatusCode } from './transport.js';
 
 /** A loopback certificate that trusts its own CA. */
@@ -37,3 +42,48 @@ test('certificates that a server cannot use are not applied to channels either',
   await new Promise<void>((resolve) => channel.close(0, resolve));
   await server.close(0);
 });
+
+const transports = {
+  'the main thread': () => testPool().transport,
+  'a fixed thread': () => new ThreadedTransport({ clientThreads: 1, serverThreads: 0 }),
+};
+for (const [where, create] of Object.entries(transports)) {
+  test(`a revocation ends the retired connections of ${where}`, NEEDS_OPENSSL, async (t) => {
+    const ssl = new OpenSsl();
+    t.after(() => ssl.remove());
+    ssl.issue('root', { by: 'root', extensions: CA });
+    ssl.issue('server', { by: 'root', extensions: MEMBER });
+    const tls = { trustCertificates: ssl.read('root.pem'), mutual: false };
+    const server = new GrpcTransport().createServer({
+      ...{ host: '127.0.0.1', port: 0, limits: TEST_LIMITS },
+      tls: { ...tls, certificateChain: ssl.read('server.pem'), privateKey: ssl.read('server.key') },
+    });
+    server.addService(ECHO);
+    await server.listen();
+    const threaded = create();
+    const transport = new RenewableTls(threaded);
+    const channel = new ReplaceableChannel(() =>
+      transport.createChannel(`127.0.0.1:${server.address.port}`, { tls, limits: TEST_LIMITS }),
+    );
+    try {
+      const streams = [];
+      for (let round = 0; round < 3; round++) {
+        const { stream, listener } = open(channel, '/test.Echo/stream');
+        stream.send(bytes('x'));
+        await listener.until(() => listener.messages.length > 0);
+        streams.push(listener.statuses);
+        channel.retire();
+      }
+      const revocationLists = ssl.revoke('root', ['server']);
+      transport.update({ default: tls }, { default: { ...tls, revocationLists } });
+      for (const statuses of streams) {
+        const { message } = await eventually('the end of a stream', () => statuses[0]);
+        assert.match(message, /revoked/);
+      }
+    } finally {
+      await new Promise<void>((resolve) => channel.close(0, resolve));
+      await server.close(0);
+      await threaded.close();
+    }
+  });
+}

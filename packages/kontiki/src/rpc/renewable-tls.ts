@@ -29,8 +29,14 @@ export class RenewableTls implements RpcTransport {
     const slot = this.#slotOf(options.tls);
     const channel = this.#transport.createChannel(target, { ...options, tls: slot?.current });
     if (slot === undefined) return channel;
-    for (const one of slot.channels) if (one.state === 'closed') slot.channels.delete(one);
     slot.channels.add(channel);
+    // A closed channel keeps its connections for the grace period, and revocations must reach them.
+    const close = channel.close.bind(channel);
+    channel.close = (graceMs, done) =>
+      close(graceMs, () => {
+        slot.channels.delete(channel);
+        done?.();
+      });
     return channel;
   }
 
