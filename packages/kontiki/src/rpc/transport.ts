@@ -12,6 +12,7 @@
 
 import type { DataStreamTransport } from './datastream/types.js';
 import type { MessagePool } from './message-pool.js';
+import type { PortUsage } from './port-usage.js';
 
 /** gRPC status codes. */
 export const StatusCode = {
@@ -373,6 +374,8 @@ export interface ServerOptions {
    * read may use twice as much. Default: 1 GiB.
    */
   readonly inboundMemoryBytes?: number;
+  /** With this, `connectionsMax` holds for all threads of the port together. @internal */
+  readonly usage?: PortUsage;
   /** The methods whose streams lend from their first message on: see `lendMessages`. @internal */
   readonly lendingPaths?: readonly string[];
   readonly host: string | undefined;

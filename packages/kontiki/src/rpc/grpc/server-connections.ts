@@ -3,6 +3,7 @@ import type { TLSSocket } from 'node:tls';
 import { messageOf } from '../../common/errors.js';
 import type { Logger } from '../../common/logger.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
+import { setUsage, Usage } from '../port-usage.js';
 import type { TlsMaterial } from '../tls/material.js';
 import { identityOf, TlsPeer } from '../tls/peer.js';
 import type { PeerIdentity, ServerOptions } from '../transport.js';
@@ -43,8 +44,6 @@ export const BULK_BYTES_PER_SECOND = 64 * 1_024;
 
 /** The connections of a server in one thread. @internal */
 export interface ServerTraffic {
-  /** The number of open sockets, including those whose handshake is not finished. */
-  readonly sockets: number;
   /** The connections with bulk traffic that can move, and were not asked to yet. */
   readonly bulk: readonly BulkConnection[];
 }
@@ -111,14 +110,21 @@ export class ServerConnections {
     this.#runtime = runtime;
     this.#logger = logger;
     this.#refusals = new RefusalLog(logger, runtime.clock);
+    const warnIsFull = (peer?: Parameters<typeof addressOf>[0]): void => {
+      const reason = `there are ${server.maxConnections} connections already`;
+      this.#refusals.warn(addressOf(peer ?? {}), reason);
+    };
     server.on('connection', (socket: Socket) => {
-      this.#onSocket(socket);
-      if (material === undefined) this.#serve(socket);
+      if (this.#countSockets(1)) {
+        this.#onSocket(socket);
+        if (material === undefined) this.#serve(socket);
+        return;
+      }
+      this.#countSockets();
+      warnIsFull(socket);
+      socket.destroy();
     });
-    server.on('drop', (dropped?: { remoteAddress?: string; remotePort?: number }) => {
-      const address = addressOf(dropped ?? {});
-      this.#refusals.warn(address, `there are ${server.maxConnections} connections already`);
-    });
+    server.on('drop', warnIsFull);
     server.on('secureConnection', (socket: TLSSocket) => this.#onSecure(socket));
     server.on('tlsClientError', (error: Error, socket: TLSSocket) => {
       const reason = `TLS handshake failed: ${describeTls(error, socket)}`;
@@ -148,7 +154,7 @@ export class ServerConnections {
       if (!http2.peerMovesStreams && !isRatis) continue;
       bulk.push({ address: identity.remoteAddress, bytesPerSecond, costsRetry: isRatis });
     }
-    return { sockets: this.#sockets.size, bulk };
+    return { bulk };
   }
 
   /**
@@ -186,6 +192,13 @@ export class ServerConnections {
     this.#reportEmpty();
   }
 
+  /** Tells the port's other threads of the sockets. Returns false if the port has too many. */
+  #countSockets(newCount = 0): boolean {
+    const { usage, connectionsMax = Number.POSITIVE_INFINITY } = this.#options.options;
+    if (usage === undefined) return true;
+    return setUsage(usage, Usage.SOCKETS, this.#sockets.size + newCount) <= connectionsMax;
+  }
+
   #onSocket(socket: Socket): void {
     this.#sockets.add(socket);
     this.#addresses.set(socket, addressOf(socket));
@@ -195,6 +208,7 @@ export class ServerConnections {
     socket.on('error', () => undefined); // `#serve` or the TLS listener reports it
     socket.once('close', () => {
       this.#sockets.delete(socket);
+      this.#countSockets();
       this.#reportEmpty();
     });
   }

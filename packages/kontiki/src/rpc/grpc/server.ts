@@ -124,11 +124,6 @@ export class GrpcServer implements RpcServer {
     this.#connections.requestMove(address);
   }
 
-  /** Changes `connectionsMax`. @internal */
-  limitConnections(connectionsMax: number): void {
-    this.#server.maxConnections = connectionsMax;
-  }
-
   /** Closes the listening socket, and keeps the open connections. @internal */
   stopAccepting(): void {
     if (this.#server.listening) this.#server.close();

@@ -69,7 +69,6 @@ export const ToThread = {
   REQUEST_MOVE: 29,
   /** A server stops accepting, asks all peers to connect again, and closes when they have left. */
   RETIRE_SERVER: 30,
-  LIMIT_CONNECTIONS: 31,
   /** Messages for the data stream sockets of one transport. */
   DATA_STREAMS: 32,
   /** A data stream transport has no sockets in the thread any more. */
@@ -169,7 +168,6 @@ export type ToThreadRecord =
   | readonly [op: To['GIVE_UP_STREAMS'], channel: number]
   | readonly [op: To['REQUEST_MOVE'], server: number, address: string]
   | readonly [op: To['RETIRE_SERVER'], server: number]
-  | readonly [op: To['LIMIT_CONNECTIONS'], server: number, connectionsMax: number]
   | readonly [op: To['DATA_STREAMS'], owner: number, messages: readonly ToWorker[]]
   | readonly [op: To['LEAVE_DATA_STREAMS'], owner: number]
   | readonly [op: To['ADOPT'], server: number, socket: Socket, address: string];

@@ -5,12 +5,8 @@ import type { Timers } from '../../common/runtime.js';
 import type { ConnectionError } from '../grpc/errors.js';
 import type { ServerTraffic } from '../grpc/server-connections.js';
 import type { MethodTable } from '../method-table.js';
-import type {
-  ServerOptions,
-  ServiceDefinition,
-  TlsOptions,
-  TransportLimits,
-} from '../transport.js';
+import { clearUsage } from '../port-usage.js';
+import type { ServerOptions, ServiceDefinition, TlsOptions } from '../transport.js';
 import { unaryListener } from '../unary.js';
 import { ConnectionTally } from './connection-tally.js';
 import { unpackError } from './packed-errors.js';
@@ -47,8 +43,8 @@ export class ThreadListener implements ThreadEnd {
   readonly #link: ThreadLink;
   readonly #id: number;
   readonly #owner: ListenerOwner;
-  readonly #limits: TransportLimits;
-  #traffic: ServerTraffic = { sockets: 0, bulk: [] };
+  readonly #options: ServerOptions;
+  #traffic: ServerTraffic = { bulk: [] };
   #bound: { resolve(bound: Bound): void; reject(error: Error): void } | undefined;
   #listening: Listening | undefined;
   readonly #closed: Promise<void>;
@@ -57,7 +53,7 @@ export class ThreadListener implements ThreadEnd {
   constructor(link: ThreadLink, options: ServerOptions, owner: ListenerOwner) {
     this.#link = link;
     this.#owner = owner;
-    this.#limits = options.limits;
+    this.#options = options;
     this.#id = link.addOwner(this);
     this.#closed = new Promise((resolve) => {
       this.#notifyClosed = resolve;
@@ -109,10 +105,6 @@ export class ThreadListener implements ThreadEnd {
     this.#link.outbox.add([ToThread.REQUEST_MOVE, this.#id, address]);
   }
 
-  limitConnections(connectionsMax: number): void {
-    this.#link.outbox.add([ToThread.LIMIT_CONNECTIONS, this.#id, connectionsMax]);
-  }
-
   /** Stops accepting, and closes once all peers have moved. No connection is ended by force. */
   retire(): void {
     this.#link.outbox.add([ToThread.RETIRE_SERVER, this.#id]);
@@ -155,6 +147,7 @@ export class ThreadListener implements ThreadEnd {
   }
 
   onThreadLost(error: ConnectionError): void {
+    if (this.#options.usage !== undefined) clearUsage(this.#options.usage);
     this.#notifyClosed();
     if (this.#listening !== undefined) this.#owner.onLost(error);
     else this.#bound?.reject(error);
@@ -162,7 +155,7 @@ export class ThreadListener implements ThreadEnd {
 
   #serve(id: number, accepted: AcceptedStream): void {
     const { methods, timers, logger } = this.#owner;
-    const origin = { link: this.#link, limits: this.#limits, timers, logger };
+    const origin = { link: this.#link, limits: this.#options.limits, timers, logger };
     const stream = new ThreadServerStream(origin, id, accepted);
     const { path, timeoutMs } = accepted;
     const unary = methods.unary(path);

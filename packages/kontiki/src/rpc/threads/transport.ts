@@ -3,6 +3,7 @@ import type { Runtime } from '../../common/runtime.js';
 import { nodeRuntime } from '../../runtime/node-runtime.js';
 import { GrpcTransport } from '../grpc/transport.js';
 import { MessagePool } from '../message-pool.js';
+import { newUsage } from '../port-usage.js';
 import type {
   ChannelOptions,
   RpcChannel,
@@ -123,10 +124,13 @@ export class ThreadedTransport implements RpcTransport {
     if (this.#servers.size > 0) {
       return new ThreadServer(options, this.#servers, this.#accepting, this.#runtime, this.#logger);
     }
-    const inline = this.#inline.createServer(options);
-    if (this.#elastic?.servers !== true || !(canHandOver() || canShareSockets())) return inline;
+    if (this.#elastic?.servers !== true || !(canHandOver() || canShareSockets())) {
+      return this.#inline.createServer(options);
+    }
+    const ofPort = { ...options, usage: newUsage() };
+    const home = this.#inline.createServer(ofPort);
     const accepting = canHandOver() ? 'handOver' : 'sharedSocket';
-    return new MovableServer(inline, options, this.#contextIn(this.#elastic), accepting);
+    return new MovableServer(home, ofPort, this.#contextIn(this.#elastic), accepting);
   }
 
   #contextIn({ pool, pauseMsMax }: Elasticity): MovableContext {

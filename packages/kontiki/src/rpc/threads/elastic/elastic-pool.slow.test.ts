@@ -267,8 +267,9 @@ describe('the elastic pool', () => {
     await until('traffic on a thread', () => isOnThread(run.pooled));
     await open(5);
     try {
-      // Each of the two threads rounds its share up. An idle handshake itself ends after 20 s.
-      await eventually('refusals', () => refused >= 3, 10_000);
+      // An idle handshake itself ends after 20 s.
+      await eventually('refusals', () => refused >= 4, 10_000);
+      for (const line of run.lines) assert.match(line, /there are 6 connections already/);
     } finally {
       for (const socket of sockets) socket.destroy();
     }

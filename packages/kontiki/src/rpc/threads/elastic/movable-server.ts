@@ -2,8 +2,9 @@ import type { Socket } from 'node:net';
 import { messageOf } from '../../../common/errors.js';
 import type { Logger } from '../../../common/logger.js';
 import type { GrpcServer } from '../../grpc/server.js';
-import { INBOUND_MEMORY_BYTES, type ServerTraffic } from '../../grpc/server-connections.js';
+import { INBOUND_MEMORY_BYTES } from '../../grpc/server-connections.js';
 import { MethodTable } from '../../method-table.js';
+import { newUsage } from '../../port-usage.js';
 import { loadTls } from '../../tls/material.js';
 import type { RpcServer, ServerOptions, ServiceDefinition, TlsOptions } from '../../transport.js';
 import { Acceptor } from '../acceptor.js';
@@ -50,7 +51,6 @@ export class MovableServer implements RpcServer, PoolMember {
         listen: (listener, descriptor) =>
           listener.listen({ port: this.address.port, accepting, descriptor }),
         onCheck: (targets) => {
-          this.#shareConnectionLimit();
           // A thread that has ended must not stay here, since it holds the pool's buffers.
           const kept = targets.length > 0 ? targets : this.#targets;
           this.#targets = kept.filter((thread) => this.#port.accepting.has(thread));
@@ -143,21 +143,8 @@ export class MovableServer implements RpcServer, PoolMember {
       tls: tls && portable(tls),
       limits: { ...limits, flowControlWindowBytes },
       inboundMemoryBytes,
+      usage: newUsage(this.#options.usage),
     };
-  }
-
-  /** The limit holds for the port, so the threads that accept share what is left of it. */
-  #shareConnectionLimit(): void {
-    const { connectionsMax } = this.#options;
-    if (connectionsMax === undefined || this.#acceptor !== undefined) return;
-    const { listeners, accepting } = this.#port;
-    const used = [...listeners.values()].reduce((sum, { traffic }) => sum + traffic.sockets, 0);
-    const free = Math.max(0, connectionsMax - used - this.#home.socketCount);
-    const limitOf = ({ sockets }: ServerTraffic) =>
-      Math.max(1, sockets + Math.ceil(free / accepting.size));
-    for (const [thread, listener] of listeners) {
-      if (accepting.has(thread)) listener.limitConnections(limitOf(listener.traffic));
-    }
   }
 
   /** Gives a connection of the acceptor to a thread, or else to the main thread. */

@@ -68,9 +68,6 @@ export class ThreadServers {
       case ToThread.REQUEST_MOVE:
         this.#servers.get(record[1])?.grpc.requestMove(record[2]);
         break;
-      case ToThread.LIMIT_CONNECTIONS:
-        this.#servers.get(record[1])?.grpc.limitConnections(record[2]);
-        break;
       case ToThread.RETIRE_SERVER: {
         const server = this.#servers.get(record[1]);
         if (server !== undefined) server.isRetiring = true;

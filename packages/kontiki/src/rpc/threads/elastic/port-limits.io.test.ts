@@ -1,0 +1,143 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
+import { describe, it } from 'node:test';
+import { eventually } from '../../../testing/eventually.js';
+import { OK, TEST_LIMITS } from '../../conformance/harness.test-support.js';
+import { GrpcTransport } from '../../grpc/transport.js';
+import type { RpcChannel, RpcStatus, ServerOptions, ServerStream } from '../../transport.js';
+import { canHandOver, canShareSockets } from '../accepting.js';
+import { testPool } from './pool.test-support.js';
+
+const KIB = 1_024;
+const skip = !canHandOver() && !canShareSockets() && 'threads cannot accept connections here';
+const limits = { ...TEST_LIMITS, maxInboundMessageBytes: 256 * KIB };
+
+/** Sends each message on a new stream, beside one stream that lasts until it is asked to move. */
+function startSender(channel: RpcChannel) {
+  const sender = { moves: 0, failures: [] as string[] };
+  const onEnd = ({ code, message }: RpcStatus) => void (code && sender.failures.push(message));
+  const openLasting = (): void => {
+    const stream = channel.openStream('/a.B/sink', {
+      ...{ onMessage() {}, onEnd },
+      onMoveRequested: () => {
+        sender.moves++;
+        stream.halfClose();
+        openLasting();
+      },
+    });
+  };
+  openLasting();
+  const send = (): void => {
+    const stream = channel.openStream('/a.B/sink', { onMessage() {}, onEnd });
+    stream.send(new Uint8Array(64 * KIB));
+    stream.halfClose();
+  };
+  return Object.assign(sender, { send });
+}
+
+/** A port on a machine that has room for 15 threads, and starts two. */
+async function start(options: Partial<ServerOptions>, senderCount = 1) {
+  const { pool, machine, transport, workers, lines } = testPool(15);
+  Object.assign(machine, { spareCores: () => 2, threadBusy: () => 0.3 });
+  const server = transport.createServer({
+    ...{ host: '127.0.0.1', port: 0, tls: undefined, limits, ...options },
+  });
+  const accepted: ServerStream[] = [];
+  server.addService({
+    unary: { '/a.B/drop': (request) => request.reply(new Uint8Array(1)) },
+    streams: {
+      '/a.B/sink': (stream) => ({ onMessage() {}, onHalfClose: () => stream.end(OK), onEnd() {} }),
+      '/a.B/hold': (stream) => {
+        accepted.push(stream);
+        return { onMessage() {}, onEnd() {} };
+      },
+    },
+  });
+  await server.listen();
+  const { port } = server.address;
+  const channels: RpcChannel[] = [];
+  const sockets: Socket[] = [];
+  const channel = (): RpcChannel => {
+    const created = new GrpcTransport().createChannel(`127.0.0.1:${port}`, {
+      ...{ tls: undefined, limits },
+    });
+    channels.push(created);
+    return created;
+  };
+  const checks = async (count: number): Promise<void> => {
+    const last = machine.checks + count;
+    await eventually('checks of the pool', () => machine.checks >= last);
+  };
+  const senders = Array.from({ length: senderCount }, () => startSender(channel()));
+  const { mainBusy } = machine;
+  machine.mainBusy = () => {
+    for (const sender of senders) sender.send();
+    return mainBusy();
+  };
+  return {
+    ...{ pool, machine, workers, lines, accepted, senders, channel, checks },
+    async moveToThreads(): Promise<void> {
+      machine.mainIsBusy = true;
+      await eventually('traffic on a thread', () => pool.flows().some(({ thread }) => thread));
+      machine.mainIsBusy = false;
+    },
+    /** Resolves with the socket if the server greets it, and with undefined if it is refused. */
+    dial: () =>
+      new Promise<Socket | undefined>((resolve) => {
+        const socket = connect(port, '127.0.0.1').on('error', () => undefined);
+        sockets.push(socket);
+        socket.on('data', () => resolve(socket)).on('close', () => resolve(undefined));
+      }),
+    async [Symbol.asyncDispose]() {
+      machine.mainBusy = mainBusy;
+      for (const socket of sockets) socket.destroy();
+      for (const one of channels) one.close(0);
+      await server.close(0);
+      await transport.close();
+    },
+  };
+}
+
+type Run = Awaited<ReturnType<typeof start>>;
+
+/** Opens connections one after another, and returns those that the port has accepted. */
+async function dialAll(run: Run, count: number): Promise<Socket[]> {
+  const sockets = [];
+  for (let index = 0; index < count; index++) sockets.push(await run.dial());
+  return sockets.filter((socket) => socket !== undefined);
+}
+
+const hangUp = (sockets: readonly Socket[]) =>
+  Promise.all(sockets.map((one) => new Promise((done) => one.end().on('close', done))));
+
+describe('the limit on connections of a port that threads serve', { skip }, () => {
+  it('admits as many connections as on the main thread, and no more', async () => {
+    await using run = await start({ connectionsMax: 40 });
+    let sockets = await dialAll(run, 30);
+    await run.moveToThreads();
+    await run.checks(5);
+    // The pool checks no more, so the threads must know of the room by themselves.
+    run.machine.checkMs = 1e9;
+    await run.checks(1);
+    for (let round = 0; round < 3; round++) {
+      await hangUp(sockets);
+      for (const thread of run.pool.serving) await new Promise<void>((d) => thread.afterInput(d));
+      // The sender has one connection, and its old one may take a moment to close.
+      sockets = await dialAll(run, 38);
+      assert.equal(sockets.length, 38);
+      sockets.push(await eventually('the last connection', run.dial));
+      assert.equal((await dialAll(run, 3)).length, 0);
+    }
+  });
+
+  it('gets back the room of a thread that has died', async () => {
+    await using run = await start({ connectionsMax: 16 });
+    await run.moveToThreads();
+    await dialAll(run, 14);
+    const exits = run.workers.map((worker) => once(worker, 'exit'));
+    for (const worker of run.workers) void worker.terminate();
+    await Promise.all(exits);
+    assert.equal((await dialAll(run, 14)).length, 14);
+  });
+});
