@@ -1,7 +1,7 @@
 /** Counts what the threads of one port use, so that each can check the port's limits by itself. */
 
 /** The index of each counter. */
-export const Usage = { SOCKETS: 0 } as const;
+export const Usage = { SOCKETS: 0, MOVING: 1 } as const;
 type Counter = (typeof Usage)[keyof typeof Usage];
 
 /** One thread's counters and their sums, in shared memory. @internal */

@@ -85,6 +85,8 @@ export class ServerConnections {
   /** A closed socket no longer reports its address. */
   readonly #addresses = new WeakMap<Socket, string>();
   readonly #connections = new Set<Connection>();
+  /** The open connections whose peers were asked to move, and so open another one. */
+  readonly #moving = new Set<Http2Connection>();
   readonly #times: KeepaliveTimes;
   readonly #refusals: RefusalLog;
   readonly #memory: InboundMemory;
@@ -164,8 +166,24 @@ export class ServerConnections {
    */
   requestMove(address?: string): void {
     for (const { http2, identity, isRatis } of this.#connections) {
-      if (address === undefined || address === identity.remoteAddress) http2.requestMove(isRatis);
+      if (address !== undefined && address !== identity.remoteAddress) continue;
+      const needsRoom = (isRatis || http2.peerMovesStreams) && !http2.hasAskedToMove;
+      if (needsRoom && !this.#countMoves(1)) continue;
+      http2.requestMove(isRatis);
+      if (needsRoom && http2.hasAskedToMove) this.#moving.add(http2);
     }
+    this.#countMoves();
+  }
+
+  /**
+   * A peer that moves has two connections for a while, and its requests fail if the second one is
+   * refused. Returns false if the port lacks the room for all moves.
+   */
+  #countMoves(newCount = 0): boolean {
+    const { usage, connectionsMax = Number.POSITIVE_INFINITY } = this.#options.options;
+    if (usage === undefined) return true;
+    const moves = setUsage(usage, Usage.MOVING, this.#moving.size + newCount);
+    return moves + Atomics.load(usage.all, Usage.SOCKETS) <= connectionsMax;
   }
 
   /** GOAWAY to every peer: open streams may finish. */
@@ -304,6 +322,7 @@ export class ServerConnections {
       timer.cancel();
       keepalive.stop();
       this.#connections.delete(connection);
+      if (this.#moving.delete(connection.http2)) this.#countMoves();
       this.#output.disconnect(connection.output);
     });
   }

@@ -71,9 +71,10 @@ export class ElasticStreamTransport implements OwnedStreamTransport, PoolMember 
   }
 
   async listen(listen: ListenOptions, accept: AcceptHandler): Promise<PacketServer> {
+    const { clock } = this.#pool.runtime;
     const port = await MovableStreamPort.open(this.#home, {
       ...{ listen, accept, context: this.#context, endsIn: (thread) => this.#endsIn(thread) },
-      connections: new MeteredConnections('accepted', this.#pool.runtime.clock),
+      connections: new MeteredConnections('accepted', clock, listen.connectionsMax),
     });
     this.#ports.push(port);
     this.#pool.join(this);
@@ -83,7 +84,7 @@ export class ElasticStreamTransport implements OwnedStreamTransport, PoolMember 
   flows(): Flow[] {
     const outgoing = this.#outgoing.flows((connection, to) => {
       this.#targets.push(to);
-      connection.requestMove();
+      this.#outgoing.requestMove(connection);
     });
     return [...outgoing, ...this.#ports.flatMap((port) => port.flows())];
   }

@@ -68,10 +68,14 @@ export class MeteredConnections {
   readonly #open = new Set<MeteredConnection>();
   readonly #side: Side;
   readonly #clock: Clock;
+  readonly #connectionsMax: number;
+  /** The number of open connections that were asked to move. */
+  #movingCount = 0;
 
-  constructor(side: Side, clock: Clock) {
+  constructor(side: Side, clock: Clock, connectionsMax = Number.POSITIVE_INFINITY) {
     this.#side = side;
     this.#clock = clock;
+    this.#connectionsMax = connectionsMax;
   }
 
   get size(): number {
@@ -80,11 +84,19 @@ export class MeteredConnections {
 
   add(thread: ThreadLink | undefined): MeteredConnection {
     const meter = new BulkMeter(this.#clock.nowMs());
-    const added: MeteredConnection = new MeteredConnection(thread, this.#side, meter, () =>
-      this.#open.delete(added),
-    );
+    const added: MeteredConnection = new MeteredConnection(thread, this.#side, meter, () => {
+      if (this.#open.delete(added) && added.wasAskedToMove) this.#movingCount--;
+    });
     this.#open.add(added);
     return added;
+  }
+
+  /** Does nothing without room for the new connection, whose refusal would fail its streams. */
+  requestMove(connection: MeteredConnection): void {
+    if (connection.wasAskedToMove || !this.#open.has(connection)) return;
+    if (this.#open.size + this.#movingCount >= this.#connectionsMax) return;
+    this.#movingCount++;
+    connection.requestMove();
   }
 
   /** The connections with bulk traffic that were not asked to move yet. */
@@ -101,7 +113,8 @@ export class MeteredConnections {
   /** Asks the connections of each thread that `isLeft` to move. */
   leave(isLeft: (thread: ThreadLink) => boolean): void {
     for (const connection of this.#open) {
-      if (connection.thread !== undefined && isLeft(connection.thread)) connection.requestMove();
+      const { thread } = connection;
+      if (thread !== undefined && isLeft(thread)) this.requestMove(connection);
     }
   }
 }

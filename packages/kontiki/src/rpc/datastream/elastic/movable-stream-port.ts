@@ -59,7 +59,8 @@ export class MovableStreamPort implements PacketServer {
   flows(): Flow[] {
     const port = this.#port;
     if (!port.isMovable) return [];
-    return this.#options.connections.flows((one, to) => port.planMove(to, () => one.requestMove()));
+    const { connections } = this.#options;
+    return connections.flows((one, to) => port.planMove(to, () => connections.requestMove(one)));
   }
 
   follow(): void {

@@ -92,4 +92,19 @@ describe('the limit on connections of a data stream port', { skip }, () => {
     const last = await run.connect();
     await eventually('a refusal', () => last.isClosed);
   });
+
+  it('asks only as many peers to move as it has room for', async () => {
+    await using run = await start('server', 4);
+    let waiting = [await run.connect(), await run.connect(), await run.connect()];
+    for (const peer of waiting) peer.upload();
+    run.machine.mainIsBusy = true;
+    while (waiting.length > 0) {
+      await eventually('a request to move', () => waiting.some((peer) => peer.isAskedToMove));
+      await run.checks(10);
+      const asked = waiting.filter((peer) => peer.isAskedToMove);
+      waiting = waiting.filter((peer) => !peer.isAskedToMove);
+      for (const _ of asked) assert.ok((await run.connect()).isAccepted);
+      for (const peer of asked) peer.close();
+    }
+  });
 });

@@ -140,4 +140,19 @@ describe('the limit on connections of a port that threads serve', { skip }, () =
     await Promise.all(exits);
     assert.equal((await dialAll(run, 14)).length, 14);
   });
+
+  it('moves its peers one by one if it has room for only one more connection', async () => {
+    await using run = await start({ connectionsMax: 7 }, 6);
+    const { senders, machine, pool, lines } = run;
+    const failures = () => [...senders.flatMap((sender) => sender.failures), ...lines];
+    const until = async (what: string, isTrue: () => boolean): Promise<void> => {
+      await eventually(what, () => isTrue() || failures().length > 0);
+      assert.deepEqual(failures().slice(0, 1), []);
+    };
+    machine.mainIsBusy = true;
+    await until('all moves', () => senders.every(({ moves }) => moves > 0));
+    Object.assign(machine, { mainIsBusy: false, threadBusy: () => 0 });
+    for (const sender of senders) sender.send = () => undefined;
+    await until('no thread', () => pool.threadCount === 0);
+  });
 });
