@@ -376,6 +376,8 @@ export interface ServerOptions {
   readonly inboundMemoryBytes?: number;
   /** With this, `connectionsMax` holds for all threads of the port together. @internal */
   readonly usage?: PortUsage;
+  /** A thread may exceed `inboundMemoryBytes` while all threads are within this. @internal */
+  readonly portMemoryBytes?: number;
   /** The methods whose streams lend from their first message on: see `lendMessages`. @internal */
   readonly lendingPaths?: readonly string[];
   readonly host: string | undefined;

@@ -3,9 +3,10 @@ import { once } from 'node:events';
 import { connect, type IncomingHttpHeaders } from 'node:http2';
 import { getDefaultHighWaterMark } from 'node:stream';
 import { describe, it } from 'node:test';
-import type { Logger } from '../../common/logger.js';
+import { type Logger, NULL_LOGGER } from '../../common/logger.js';
 import { ManualRuntime } from '../../common/manual-runtime.test-support.js';
 import { call, ECHO, TEST_LIMITS } from '../conformance/harness.test-support.js';
+import { clearUsage, newUsage, type PortUsage, setUsage, Usage } from '../port-usage.js';
 import { ThreadedTransport } from '../threads/transport.js';
 import {
   type RpcChannel,
@@ -56,6 +57,23 @@ type Opened = { stream: Stream; memory: StreamMemory };
 const heard = (...all: readonly Opened[]) => all.map(({ stream }) => stream.heard);
 
 describe('memory for incoming messages', () => {
+  it("lets a thread exceed its share only within the port's limit", () => {
+    const { runtime } = new ManualRuntime();
+    const threadOf = (usage: PortUsage) => {
+      const memory = new InboundMemory(2_048, runtime, NULL_LOGGER, { usage, limitBytes: 8_192 });
+      return (bytes: number): number => {
+        memory.connect('10.0.0.1:5').open(new Stream()).hold(bytes, 0);
+        return memory.heldBytes;
+      };
+    };
+    const usage = newUsage();
+    const [first, second] = [threadOf(usage), threadOf(newUsage(usage))];
+    assert.deepEqual([first(4_096), first(4_096), second(2_048)], [4_096, 8_192, 2_048]);
+    assert.equal(second(1_024), 1_024);
+    clearUsage(usage);
+    assert.equal(second(4_096), 5_120);
+  });
+
   it('makes large messages wait in order', () => {
     const f = new Fixture();
     const [a, b, c] = f.streams(3) as [Opened, Opened, Opened];
@@ -126,6 +144,21 @@ describe('memory for incoming messages', () => {
     assert.equal(b.memory.reserve(100), false);
     a.memory.hold(0, 100);
     assert.deepEqual(heard(a, b), ['', 'capacity']);
+  });
+
+  it('ends no stalled message if another thread has freed the memory that others wait for', () => {
+    const manual = new ManualRuntime();
+    const usage = newUsage();
+    const other = newUsage(usage);
+    const port = { usage, limitBytes: 16_384 };
+    const memory = new InboundMemory(4_096, manual.runtime, NULL_LOGGER, port);
+    const streams = [new Stream(), new Stream()];
+    setUsage(other, Usage.LARGE_KIB, 6);
+    const reserved = streams.map((one) => memory.connect('10.0.0.1:5').open(one).reserve(2_048));
+    assert.deepEqual(reserved, [true, false]);
+    clearUsage(other);
+    manual.advanceTo(10_000);
+    assert.equal(streams.map((one) => one.heard).join(), ',capacity');
   });
 
   it('ends a stalled large message while others wait', () => {

@@ -1,6 +1,7 @@
 import type { Logger } from '../../common/logger.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
 import { SparseWarnings } from '../../common/sparse-warnings.js';
+import { MemoryShare, type PortLimit, Usage } from '../port-usage.js';
 import { type RpcStatus, StatusCode } from '../transport.js';
 import { localStatus } from './status.js';
 
@@ -26,27 +27,32 @@ export interface InboundStream {
  * half of it. Large messages, complete or not, share half of the limit. When that is full, further
  * ones wait and flow control holds their senders back. Small messages and the beginnings of large
  * ones cannot be held back, so a stream that sends too much of them is rejected.
+ *
+ * With a `port`, these parts refer to the port's limit, and the thread can always use `shareBytes`.
  */
 export class InboundMemory {
   readonly #limitBytes: number;
+  readonly #held: MemoryShare;
+  readonly #large: MemoryShare;
   readonly #runtime: Runtime;
   readonly #warnings: SparseWarnings;
   readonly #connections = new Set<ConnectionMemory>();
   /** Connections with large messages that wait for memory, longest-waiting first. */
   readonly #waiting = new Set<ConnectionMemory>();
-  #heldBytes = 0;
-  #largeBytes = 0;
   #isAdmitting = false;
   #stallTimer: Timer | undefined;
 
-  constructor(limitBytes: number, runtime: Runtime, logger: Logger) {
-    this.#limitBytes = limitBytes;
+  constructor(shareBytes: number, runtime: Runtime, logger: Logger, port?: PortLimit) {
+    this.#limitBytes = port?.limitBytes ?? shareBytes;
+    this.#held = new MemoryShare(shareBytes, Usage.INBOUND_KIB, port);
+    const half = port && { ...port, limitBytes: port.limitBytes / 2 };
+    this.#large = new MemoryShare(shareBytes / 2, Usage.LARGE_KIB, half);
     this.#runtime = runtime;
     this.#warnings = new SparseWarnings(logger, runtime.clock);
   }
 
   get heldBytes(): number {
-    return this.#heldBytes;
+    return this.#held.heldBytes;
   }
 
   /** Creates the account of a new connection. */
@@ -64,8 +70,8 @@ export class InboundMemory {
   }
 
   change(connection: ConnectionMemory, addedBytes: number, addedLargeBytes: number): void {
-    this.#heldBytes += addedBytes;
-    this.#largeBytes += addedLargeBytes;
+    this.#held.add(addedBytes);
+    this.#large.add(addedLargeBytes);
     if (connection.heldBytes > 0) this.#connections.add(connection);
     else this.#connections.delete(connection);
     if (addedLargeBytes < 0) this.admitSoon();
@@ -73,7 +79,7 @@ export class InboundMemory {
 
   /** While the limit is exceeded, rejects streams of the connection that holds the most. */
   enforce(): void {
-    while (this.#heldBytes > this.#limitBytes) {
+    while (!this.#held.fits()) {
       let most: ConnectionMemory | undefined;
       for (const one of this.#connections) {
         if (most === undefined || one.heldBytes > most.heldBytes) most = one;
@@ -89,7 +95,7 @@ export class InboundMemory {
   }
 
   hasCapacityFor(byteCount: number): boolean {
-    return this.#largeBytes === 0 || this.#largeBytes + byteCount <= this.#limitBytes / 2;
+    return this.#large.heldBytes === 0 || this.#large.fits(byteCount);
   }
 
   /**
@@ -119,6 +125,8 @@ export class InboundMemory {
       STALL_MS,
       () => {
         this.#stallTimer = undefined;
+        // Another thread may have freed memory.
+        this.#admit();
         if (this.#waiting.size === 0) return;
         for (const connection of [...this.#connections]) connection.endStalled();
         if (this.#waiting.size > 0) this.#watchStalled();

@@ -1,6 +1,7 @@
 import type { Logger } from '../../common/logger.js';
 import type { Clock } from '../../common/runtime.js';
 import { SparseWarnings } from '../../common/sparse-warnings.js';
+import { MemoryShare, type PortLimit, Usage } from '../port-usage.js';
 
 /** A stream whose bytes are counted. */
 export interface OutboundStream {
@@ -15,18 +16,17 @@ export interface OutboundStream {
  * that holds the most loses its largest replies.
  */
 export class OutboundMemory {
-  readonly #limitBytes: number;
+  readonly #held: MemoryShare;
   readonly #warnings: SparseWarnings;
   readonly #connections = new Set<ConnectionOutput>();
-  #heldBytes = 0;
 
-  constructor(limitBytes: number, clock: Clock, logger: Logger) {
-    this.#limitBytes = limitBytes;
+  constructor(shareBytes: number, clock: Clock, logger: Logger, port?: PortLimit) {
+    this.#held = new MemoryShare(shareBytes, Usage.OUTBOUND_KIB, port);
     this.#warnings = new SparseWarnings(logger, clock);
   }
 
   get heldBytes(): number {
-    return this.#heldBytes;
+    return this.#held.heldBytes;
   }
 
   /** Creates the account of a new connection, which lasts until `disconnect`. */
@@ -41,17 +41,17 @@ export class OutboundMemory {
   }
 
   change(addedBytes: number): void {
-    this.#heldBytes += addedBytes;
-    if (addedBytes > 0 && this.#heldBytes > this.#limitBytes) this.#enforce();
+    this.#held.add(addedBytes);
+    if (addedBytes > 0) this.#enforce();
   }
 
   /** A stream that is the only one holding memory is exempt from the limit. */
   #enforce(): void {
-    while (this.#heldBytes > this.#limitBytes) {
+    while (!this.#held.fits()) {
       const connection = largest(this.#connections, ({ heldBytes }) => heldBytes);
       const stream = largest(connection?.streams ?? [], ({ bufferedBytes }) => bufferedBytes);
       if (connection === undefined || stream === undefined) return;
-      if (stream.bufferedBytes === this.#heldBytes) return;
+      if (stream.bufferedBytes === this.heldBytes) return;
       this.#warn(connection.remoteAddress);
       stream.refuse();
     }

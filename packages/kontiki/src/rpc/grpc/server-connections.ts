@@ -101,13 +101,16 @@ export class ServerConnections {
 
   constructor(server: Server, options: ServerConnectionsOptions) {
     const { runtime, logger, material } = options;
-    const { limits, inboundMemoryBytes } = options.options;
+    const { limits, inboundMemoryBytes, usage, portMemoryBytes } = options.options;
     this.#options = options;
     this.#material = material;
     this.#times = keepaliveTimes(limits, PING_TIME_MS);
     const memoryBytes = inboundMemoryBytes ?? INBOUND_MEMORY_BYTES;
-    this.#memory = new InboundMemory(memoryBytes, runtime, logger);
-    this.#output = new OutboundMemory(OUTBOUND_SHARE * memoryBytes, runtime.clock, logger);
+    const portLimit = (times: number) =>
+      usage && portMemoryBytes ? { usage, limitBytes: times * portMemoryBytes } : undefined;
+    this.#memory = new InboundMemory(memoryBytes, runtime, logger, portLimit(1));
+    const replyBytes = OUTBOUND_SHARE * memoryBytes;
+    this.#output = new OutboundMemory(replyBytes, runtime.clock, logger, portLimit(OUTBOUND_SHARE));
     this.#windows = limits.growsWindow ? new WindowBudget(WINDOWS_SHARE * memoryBytes) : undefined;
     this.#runtime = runtime;
     this.#logger = logger;

@@ -128,7 +128,10 @@ export class MovableServer implements RpcServer, PoolMember {
     return listener;
   }
 
-  /** Each thread gets a share of the memory, but enough for four of the largest messages. */
+  /**
+   * Each thread gets a share of the memory, but enough for four of the largest messages. It may
+   * also use what the others leave, because a stream that finds no memory fails.
+   */
   #threadOptions(): ServerOptions {
     const { tls, limits, inboundMemoryBytes: allBytes = INBOUND_MEMORY_BYTES } = this.#options;
     const leastBytes = Math.min(allBytes, 4 * limits.maxInboundMessageBytes);
@@ -143,6 +146,7 @@ export class MovableServer implements RpcServer, PoolMember {
       tls: tls && portable(tls),
       limits: { ...limits, flowControlWindowBytes },
       inboundMemoryBytes,
+      portMemoryBytes: allBytes,
       usage: newUsage(this.#options.usage),
     };
   }

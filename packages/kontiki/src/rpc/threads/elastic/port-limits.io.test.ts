@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { describe, it } from 'node:test';
 import { eventually } from '../../../testing/eventually.js';
-import { OK, TEST_LIMITS } from '../../conformance/harness.test-support.js';
+import { call, OK, open, TEST_LIMITS } from '../../conformance/harness.test-support.js';
 import { GrpcTransport } from '../../grpc/transport.js';
 import type { RpcChannel, RpcStatus, ServerOptions, ServerStream } from '../../transport.js';
 import { canHandOver, canShareSockets } from '../accepting.js';
@@ -155,4 +155,50 @@ describe('the limit on connections of a port that threads serve', { skip }, () =
     for (const sender of senders) sender.send = () => undefined;
     await until('no thread', () => pool.threadCount === 0);
   });
+});
+
+describe('the memory limit of a port', { skip }, () => {
+  for (const where of ['the main thread', 'a thread'] as const) {
+    /** The share of one of 15 threads is 1 MiB. */
+    const startWith8MiB = async (options: Partial<ServerOptions> = {}) => {
+      const run = await start({ inboundMemoryBytes: 8 * KIB * KIB, ...options });
+      if (where === 'a thread') await run.moveToThreads();
+      return run;
+    };
+
+    it(`lets ${where} take many large calls at once`, async () => {
+      await using run = await startWith8MiB();
+      const channel = run.channel();
+      const request = new Uint8Array(200 * KIB);
+      for (let round = 0; round < 3; round++) {
+        const calls = Array.from({ length: 30 }, () => call(channel, '/a.B/drop', request));
+        const failures = (await Promise.all(calls)).filter(({ status }) => status.code !== 0);
+        assert.deepEqual(failures.slice(0, 1), []);
+      }
+    });
+
+    it(`lets ${where} hold the replies of slow readers up to twice that limit`, async () => {
+      await using run = await startWith8MiB();
+      const channel = run.channel();
+      const reply = async (count: number) => {
+        const readers = Array.from({ length: count }, () => open(channel, '/a.B/hold'));
+        for (const { stream } of readers) stream.pause();
+        await eventually('all streams', () => run.accepted.length === count);
+        for (const stream of run.accepted.splice(0)) {
+          stream.send(new Uint8Array(250 * KIB));
+          stream.end(OK);
+        }
+        // The end of this stream follows those replies through the same thread.
+        const probe = open(channel, '/a.B/sink');
+        probe.stream.halfClose();
+        await probe.listener.ended();
+        for (const { stream } of readers) stream.resume();
+        const statuses = await Promise.all(readers.map(({ listener }) => listener.ended()));
+        return statuses.filter(({ code }) => code !== 0).length;
+      };
+      assert.equal(await reply(60), 0);
+      assert.ok((await reply(120)) > 0);
+      assert.equal(await reply(60), 0);
+    });
+  }
 });
