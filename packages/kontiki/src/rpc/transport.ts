@@ -378,6 +378,8 @@ export interface ServerOptions {
   readonly usage?: PortUsage;
   /** A thread may exceed `inboundMemoryBytes` while all threads are within this. @internal */
   readonly portMemoryBytes?: number;
+  /** Streams begin with this window, and grow to that of `limits` within a budget. @internal */
+  readonly firstWindowBytes?: number;
   /** The methods whose streams lend from their first message on: see `lendMessages`. @internal */
   readonly lendingPaths?: readonly string[];
   readonly host: string | undefined;

@@ -253,14 +253,15 @@ export class ServerConnections {
   }
 
   #serve(socket: Socket): void {
-    const { limits } = this.#options.options;
+    const { limits, firstWindowBytes } = this.#options.options;
     const accepted = this.#acceptedWith.get(tcpSocketOf(socket) ?? socket);
     const tlsPeer = TlsPeer.of(socket, accepted ?? this.#material);
     const address = addressOf(socket);
     const options = {
       isServer: true,
       runtime: this.#runtime,
-      windowBytes: limits.flowControlWindowBytes,
+      windowBytes: firstWindowBytes ?? limits.flowControlWindowBytes,
+      grownWindowBytes: limits.flowControlWindowBytes,
       windowBudget: this.#windows,
       headerListBytesMax: limits.maxHeaderListBytes,
       closeTimeoutMs: this.#times.keepaliveTimeoutMs,

@@ -23,11 +23,23 @@ async function slowLinkTo(port: number) {
 }
 
 /** The KiB that a sender can get to a stream that pauses after a long transfer: its window. */
-async function windowKibOf(growsWindow: boolean, inboundMemoryBytes: number): Promise<number> {
+async function windowKibOf(
+  growsWindow: boolean,
+  inboundMemoryBytes: number,
+  serverWindowKib?: number,
+): Promise<number> {
   const limits = { ...TEST_LIMITS, flowControlWindowBytes: 64 * KIB, growsWindow };
   const transport = new GrpcTransport();
   const options = { host: '127.0.0.1', port: 0, tls: undefined, limits, inboundMemoryBytes };
-  const server = transport.createServer(options);
+  const server = transport.createServer(
+    serverWindowKib === undefined
+      ? options
+      : {
+          ...options,
+          limits: { ...limits, flowControlWindowBytes: serverWindowKib * KIB },
+          firstWindowBytes: 64 * KIB,
+        },
+  );
   let received = 0;
   const onMessage = (stream: ServerStream) => void (++received === 150 && stream.pause());
   server.addService({
@@ -67,4 +79,14 @@ test('a window grows on a link with a delay, as far as the memory limit allows',
   assert.ok(fixed <= 64, `${fixed} KiB`);
   assert.ok(grown > 96, `${grown} KiB`);
   assert.ok(limited <= 96, `${limited} KiB`);
+});
+
+test('a small first window grows to the given size at once, within the budget', async () => {
+  // By doubling alone, the 2,400 KiB before the pause would not lead to such a window.
+  const [grown, limited] = await Promise.all([
+    windowKibOf(true, 1 << 30, 8_192),
+    windowKibOf(true, 8 * 256 * KIB, 8_192),
+  ]);
+  assert.ok(grown > 4_096, `${grown} KiB`);
+  assert.ok(limited <= 64 + 256, `${limited} KiB`);
 });

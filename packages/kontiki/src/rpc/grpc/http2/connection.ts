@@ -40,6 +40,8 @@ export interface ConnectionOptions {
   readonly windowBytes: number;
   /** With a budget, the windows grow to fill a link with a long delay. */
   readonly windowBudget?: WindowBudget | undefined;
+  /** With a budget, the size to which the windows grow on any link. */
+  readonly grownWindowBytes?: number;
   readonly headerListBytesMax: number;
   /** How long the peer may take to close its half of the connection. */
   readonly closeTimeoutMs: number;
@@ -124,6 +126,7 @@ export class Http2Connection implements StreamOwner, FrameHandler, StreamHolder 
     this.isServer = isServer;
     const windowBytes = Math.min(UINT31_MAX, Math.max(DEFAULT_WINDOW_BYTES, options.windowBytes));
     this.window = new ReceiveWindow(windowBytes, options.windowBudget, runtime.clock);
+    this.window.growTo(options.grownWindowBytes ?? 0);
     const listBytes = Math.max(HEADER_LIST_BYTES_MIN, options.headerListBytesMax);
     this.#decoder = new HeaderDecoder(listBytes);
     this.#parser = new FrameParser(
@@ -307,7 +310,7 @@ export class Http2Connection implements StreamOwner, FrameHandler, StreamHolder 
         ...(this.isServer ? [] : [[Setting.MOVES_STREAMS, 1] as const]),
       ]),
     );
-    this.#extendWindow(windowBytes - DEFAULT_WINDOW_BYTES);
+    this.#extendWindow(this.window.sizeBytes - DEFAULT_WINDOW_BYTES);
   }
 
   #extendWindow(byteCount: number): void {

@@ -56,6 +56,12 @@ export class ReceiveWindow {
     return this.#sizeBytes;
   }
 
+  /** Call this before the peer is told the size. A fixed window stays as it is. */
+  growTo(sizeBytes: number): void {
+    if (this.budget === undefined) return;
+    this.#sizeBytes = Math.max(this.#sizeBytes, Math.min(sizeBytes, WINDOW_BYTES_MAX));
+  }
+
   /** Returns true if the window seems too small. The caller then sends an empty SETTINGS frame. */
   onReceived(byteCount: number): boolean {
     if (this.budget === undefined || this.#sizeBytes >= WINDOW_BYTES_MAX) return false;

@@ -146,6 +146,8 @@ export class MovableServer implements RpcServer, PoolMember {
       tls: tls && portable(tls),
       limits: { ...limits, flowControlWindowBytes },
       inboundMemoryBytes,
+      // A stream that waits holds its window, so many large ones would exceed the memory limit.
+      firstWindowBytes: limits.flowControlWindowBytes,
       portMemoryBytes: allBytes,
       usage: newUsage(this.#options.usage),
     };

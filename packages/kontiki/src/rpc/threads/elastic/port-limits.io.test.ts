@@ -177,6 +177,21 @@ describe('the memory limit of a port', { skip }, () => {
       }
     });
 
+    it(`lets ${where} take many large calls at once with windows that grow`, async () => {
+      const growing = { ...limits, maxInboundMessageBytes: 4 * KIB * KIB, growsWindow: true };
+      await using run = await startWith8MiB({
+        inboundMemoryBytes: 16 * KIB * KIB,
+        limits: growing,
+      });
+      const channel = run.channel();
+      const request = new Uint8Array(400 * KIB);
+      for (let round = 0; round < 3; round++) {
+        const calls = Array.from({ length: 40 }, () => call(channel, '/a.B/drop', request));
+        const failures = (await Promise.all(calls)).filter(({ status }) => status.code !== 0);
+        assert.deepEqual(failures.slice(0, 1), []);
+      }
+    });
+
     it(`lets ${where} hold the replies of slow readers up to twice that limit`, async () => {
       await using run = await startWith8MiB();
       const channel = run.channel();
