@@ -53,9 +53,10 @@ export class Demand {
 
   /**
    * `loads` are those of the threads, or without any that of the main thread. `spareCores` returns
-   * what the machine has left idle since its last call.
+   * what the machine has left idle since its last call. `comingBusy` is load that is on its way to
+   * the threads, which keeps threads and starts none.
    */
-  observe(loads: readonly Load[], spareCores: () => number): void {
+  observe(loads: readonly Load[], spareCores: () => number, comingBusy = 0): void {
     const busy = sumOf(loads, 'busy');
     const connections = sumOf(loads, 'connections');
     const couldUseMore =
@@ -66,9 +67,9 @@ export class Demand {
     // The first reading covers the calm time before, so it alone decides nothing.
     const spare = couldUseMore ? spareCores() : 0;
     this.#busyChecks = spare >= SPARE_CORES ? this.#busyChecks + 1 : 0;
-    const isCalm = this.#threads > Math.max(this.#least, threadsKeptBy(busy));
+    const isCalm = this.#threads > Math.max(this.#least, threadsKeptBy(busy + comingBusy));
     this.#calmChecks = isCalm ? this.#calmChecks + 1 : 0;
-    this.#calmPeak = isCalm ? Math.max(this.#calmPeak, busy) : 0;
+    this.#calmPeak = isCalm ? Math.max(this.#calmPeak, busy + comingBusy) : 0;
     if (this.#busyChecks >= BUSY_CHECKS) {
       const wanted = Math.max(Math.min(this.#firstStep, Math.ceil(spare)), 2 * this.#threads);
       this.#threads = Math.min(this.#most, connections, wanted);

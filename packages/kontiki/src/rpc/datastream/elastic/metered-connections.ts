@@ -99,14 +99,15 @@ export class MeteredConnections {
     connection.requestMove();
   }
 
-  /** The connections with bulk traffic that were not asked to move yet. */
+  /** The connections with bulk traffic. */
   flows(move: (connection: MeteredConnection, to: ThreadLink) => void): Flow[] {
     const nowMs = this.#clock.nowMs();
     return [...this.#open].flatMap((connection) => {
       const bytesPerSecond = connection.meter.bytesPerSecond(nowMs);
-      if (bytesPerSecond < BULK_BYTES_PER_SECOND || connection.wasAskedToMove) return [];
+      if (bytesPerSecond < BULK_BYTES_PER_SECOND) return [];
+      const { thread, wasAskedToMove: isLeaving } = connection;
       const moveTo = (to: ThreadLink): void => move(connection, to);
-      return [{ thread: connection.thread, bytesPerSecond, costsRetry: false, moveTo }];
+      return [{ thread, bytesPerSecond, costsRetry: false, isLeaving, moveTo }];
     });
   }
 

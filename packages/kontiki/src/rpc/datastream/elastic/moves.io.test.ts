@@ -108,3 +108,27 @@ describe('the limit on connections of a data stream port', { skip }, () => {
     }
   });
 });
+
+describe('uploads that outlast the calm minute of the threads', { skip }, () => {
+  for (const end of ['client', 'server'] as const) {
+    it(`reach the threads of their ${end}, which end afterwards`, async () => {
+      await using run = await start(end);
+      const { pool, machine } = run;
+      Object.assign(machine, { mainIsBusy: true, threadBusy: () => 0 });
+      const first = await run.connect();
+      first.upload();
+      await eventually('a request to move', () => first.isAskedToMove);
+      await run.checks(150);
+      assert.equal(pool.serving.length, 2);
+
+      first.close();
+      machine.mainIsBusy = false;
+      const second = await run.connect();
+      second.upload();
+      await eventually('traffic on a thread', () => pool.flows().some(({ thread }) => thread));
+      second.close();
+      await eventually('no thread', () => pool.threadCount === 0);
+      assert.equal(run.workers.length, 2);
+    });
+  }
+});

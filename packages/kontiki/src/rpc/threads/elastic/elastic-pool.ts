@@ -154,7 +154,8 @@ export class ElasticPool implements MemberPool {
     });
     this.#observe(factsOf(undefined), this.#serving.map(factsOf));
     this.#resize();
-    this.#move(factsOf(undefined), this.#serving.map(factsOf));
+    const movableOf = (thread: ThreadLink | undefined) => withFlows(factsOf(thread), false);
+    this.#move(movableOf(undefined), this.#serving.map(movableOf));
     for (const member of [...this.#members]) member.follow();
     for (const link of this.#retiring.filter(({ load }) => load === 0)) this.#stop(link);
     this.#retiring = this.#retiring.filter(({ load }) => load > 0);
@@ -177,12 +178,16 @@ export class ElasticPool implements MemberPool {
 
   #observe(main: ThreadFacts<Flow>, threads: readonly ThreadFacts<Flow>[]): void {
     if (this.#starting.length > 0) return;
+    const mainCores = this.#machine.mainCores();
     const loads =
       threads.length === 0
-        ? [mainLoadOf(main, this.#machine.mainCores())]
+        ? [mainLoadOf(withFlows(main, false), mainCores)]
         : threads.map(threadLoadOf);
+    // An upload finishes on the main thread, and the threads must still run for the next one.
+    const leaving = mainLoadOf(withFlows(main, true), mainCores);
+    const comingBusy = leaving.requests > 0 ? leaving.busy : 0;
     const mayStart = this.#checks >= this.#startsFromCheck;
-    this.#demand.observe(loads, () => (mayStart ? this.#machine.spareCores() : 0));
+    this.#demand.observe(loads, () => (mayStart ? this.#machine.spareCores() : 0), comingBusy);
   }
 
   #resize(): void {
@@ -273,6 +278,11 @@ export class ElasticPool implements MemberPool {
     const members = [...this.#members];
     (members.find((member) => member.flows().length > 0) ?? members[0])?.logger.log(...line);
   }
+}
+
+/** A thread with only the flows that are leaving it, or with only the others. */
+function withFlows({ busy, flows }: ThreadFacts<Flow>, areLeaving: boolean): ThreadFacts<Flow> {
+  return { busy, flows: flows.filter(({ isLeaving = false }) => isLeaving === areLeaving) };
 }
 
 let shared: { readonly pool: ElasticPool | undefined } | undefined;

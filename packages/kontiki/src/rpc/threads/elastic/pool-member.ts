@@ -9,6 +9,8 @@ export interface Flow {
   readonly bytesPerSecond: number;
   /** True if a move makes the peer repeat its requests, as with Ratis. */
   readonly costsRetry: boolean;
+  /** True if the connection was asked to move, and finishes its open streams where it is. */
+  readonly isLeaving?: boolean;
   /** Begins to move the connection. A move that does not succeed is planned again later. */
   moveTo(thread: ThreadLink): void;
 }
