@@ -52,6 +52,11 @@ export class GrpcServerStream implements ServerStream {
     this.#exchange.resume();
   }
 
+  /** See `ConnectionMemory.isScarce`. @internal */
+  get isMemoryScarce(): boolean {
+    return this.#exchange.context.memory.isScarce;
+  }
+
   keep(byteCount: number): void {
     this.#exchange.keep(byteCount);
   }

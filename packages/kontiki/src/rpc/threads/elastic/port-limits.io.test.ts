@@ -48,6 +48,11 @@ async function start(options: Partial<ServerOptions>, senderCount = 1) {
     unary: { '/a.B/drop': (request) => request.reply(new Uint8Array(1)) },
     streams: {
       '/a.B/sink': (stream) => ({ onMessage() {}, onHalfClose: () => stream.end(OK), onEnd() {} }),
+      '/a.B/paused': (stream) => {
+        accepted.push(stream);
+        stream.pause();
+        return { onMessage() {}, onHalfClose: () => stream.end(OK), onEnd() {} };
+      },
       '/a.B/hold': (stream) => {
         accepted.push(stream);
         return { onMessage() {}, onEnd() {} };
@@ -157,6 +162,13 @@ describe('the limit on connections of a port that threads serve', { skip }, () =
   });
 });
 
+/** Follows what the other streams of `channel` have sent, through the same thread. */
+async function roundTrip(channel: RpcChannel): Promise<void> {
+  const { stream, listener } = open(channel, '/a.B/sink');
+  stream.halfClose();
+  await listener.ended();
+}
+
 describe('the memory limit of a port', { skip }, () => {
   for (const where of ['the main thread', 'a thread'] as const) {
     /** The share of one of 15 threads is 1 MiB. */
@@ -192,6 +204,28 @@ describe('the memory limit of a port', { skip }, () => {
       }
     });
 
+    it(`lets ${where} pause many streams, and read them later`, async () => {
+      const growing = { ...limits, growsWindow: true, maxInboundMessageBytes: 4 * KIB * KIB };
+      await using run = await startWith8MiB({
+        inboundMemoryBytes: 16 * KIB * KIB,
+        limits: growing,
+      });
+      const channel = run.channel();
+      for (let round = 0; round < 2; round++) {
+        const senders = Array.from({ length: 20 }, () => open(channel, '/a.B/paused'));
+        for (const { stream } of senders) {
+          for (let count = 0; count < 64; count++) stream.send(new Uint8Array(16 * KIB));
+          stream.halfClose();
+        }
+        await eventually('all streams', () => run.accepted.length === senders.length);
+        // Each round trip lets the streams send whatever their windows allow.
+        for (let trip = 0; trip < 40; trip++) await roundTrip(channel);
+        for (const stream of run.accepted.splice(0)) stream.resume();
+        const statuses = await Promise.all(senders.map(({ listener }) => listener.ended()));
+        assert.deepEqual(statuses.filter(({ code }) => code !== 0).slice(0, 1), []);
+      }
+    });
+
     it(`lets ${where} hold the replies of slow readers up to twice that limit`, async () => {
       await using run = await startWith8MiB();
       const channel = run.channel();
@@ -203,10 +237,7 @@ describe('the memory limit of a port', { skip }, () => {
           stream.send(new Uint8Array(250 * KIB));
           stream.end(OK);
         }
-        // The end of this stream follows those replies through the same thread.
-        const probe = open(channel, '/a.B/sink');
-        probe.stream.halfClose();
-        await probe.listener.ended();
+        await roundTrip(channel);
         for (const { stream } of readers) stream.resume();
         const statuses = await Promise.all(readers.map(({ listener }) => listener.ended()));
         return statuses.filter(({ code }) => code !== 0).length;

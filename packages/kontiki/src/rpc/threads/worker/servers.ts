@@ -2,12 +2,7 @@ import type { Socket } from 'node:net';
 import { toError } from '../../../common/errors.js';
 import type { GrpcServer } from '../../grpc/server.js';
 import { GrpcServerStream } from '../../grpc/server-stream.js';
-import type {
-  ServerOptions,
-  ServerStream,
-  StreamListener,
-  TransportLimits,
-} from '../../transport.js';
+import type { ServerOptions, ServerStream, StreamListener } from '../../transport.js';
 import type { Outbox } from '../outbox.js';
 import { packError } from '../packed-errors.js';
 import {
@@ -22,7 +17,7 @@ import type { SocketStreams } from './socket-streams.js';
 
 interface Server {
   readonly grpc: GrpcServer;
-  readonly limits: TransportLimits;
+  readonly options: ServerOptions;
   /** Never rejects. */
   opening?: Promise<void>;
   isRetiring?: boolean;
@@ -48,7 +43,7 @@ export class ThreadServers {
       case ToThread.SERVER: {
         const [, id, options] = record;
         const grpc = this.#create(id, options);
-        this.#servers.set(id, { grpc, limits: options.limits });
+        this.#servers.set(id, { grpc, options });
         break;
       }
       case ToThread.METHODS:
@@ -100,7 +95,7 @@ export class ThreadServers {
     const server = this.#servers.get(id);
     if (server === undefined) return;
     const handler = (path: string) => (stream: ServerStream) =>
-      this.#accept(id, server.limits, path, stream, areCalls);
+      this.#accept(id, server.options, path, stream, areCalls);
     server.grpc.addService({
       streams: Object.fromEntries(paths.map((path) => [path, handler(path)])),
     });
@@ -108,15 +103,17 @@ export class ThreadServers {
 
   #accept(
     server: number,
-    limits: TransportLimits,
+    { limits, portMemoryBytes }: ServerOptions,
     path: string,
     stream: ServerStream,
     isCall: boolean,
   ): StreamListener {
     const half = this.#streams.accept(limits);
-    half.attachServer(stream, isCall);
-    const timeoutMs = stream instanceof GrpcServerStream ? stream.timeoutMs : undefined;
-    const accepted = { path, peer: stream.peer, timeoutMs };
+    const grpc = stream instanceof GrpcServerStream ? stream : undefined;
+    // A thread that follows the load must not fail the streams that the main thread would hold.
+    const followsLoad = portMemoryBytes !== undefined;
+    half.attachServer(stream, isCall, () => followsLoad && grpc?.isMemoryScarce === true);
+    const accepted = { path, peer: stream.peer, timeoutMs: grpc?.timeoutMs };
     this.#outbox.add([FromThread.ACCEPTED, half.id, server, accepted]);
     return half;
   }

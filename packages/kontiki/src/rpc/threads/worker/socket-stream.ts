@@ -37,6 +37,7 @@ export class SocketStream implements StreamListener, WriteListener {
   #client: ClientStream | undefined;
   #server: ServerStream | undefined;
   #isCall = false;
+  #mustSaveMemory: (() => boolean) | undefined;
   /** Bytes handed to the main thread and not yet consumed. */
   #unconsumedBytes = 0;
   #isPaused = false;
@@ -70,8 +71,12 @@ export class SocketStream implements StreamListener, WriteListener {
     this.#client = stream;
   }
 
-  /** `isCall`: the main thread keeps the message until the client has half-closed. */
-  attachServer(stream: ServerStream, isCall: boolean): void {
+  /**
+   * `isCall`: the main thread keeps the message until the client has half-closed. While
+   * `mustSaveMemory`, the thread reads as little ahead of the main thread as it can.
+   */
+  attachServer(stream: ServerStream, isCall: boolean, mustSaveMemory?: () => boolean): void {
+    this.#mustSaveMemory = mustSaveMemory;
     this.#server = stream;
     this.#isCall = isCall;
   }
@@ -137,7 +142,9 @@ export class SocketStream implements StreamListener, WriteListener {
     else this.#sender.send(message, length);
     this.#unconsumedBytes += creditOf(message.length);
     this.#countUnconsumed();
-    if (this.#isPaused || this.#unconsumedBytes <= this.#windowBytes) return;
+    // With less than a quarter of the window, the main thread would return no credit.
+    if (this.#isPaused || this.#unconsumedBytes <= this.#windowBytes / 4) return;
+    if (this.#unconsumedBytes <= this.#windowBytes && this.#mustSaveMemory?.() !== true) return;
     this.#isPaused = true;
     this.#stream?.pause();
   }
