@@ -257,6 +257,7 @@ const BY_CRASHES = [
   ['sync mirror/outdated-copy.ts finishKeeping:', 'kept and put back whole'],
   ['sync mirror/outdated-copy.ts putBackOutdated: fs.', 'kept and put back whole'],
   ['guard mirror/outdated-copy.ts discardOutdated:', 'kept and put back whole'],
+  ['sync mirror/outdated-copy.ts discardOutdated:', 'removed in part'],
   ['sync mirror/trees.ts syncFolders:', 'an update leaves'],
   ['guard mirror/trees.ts finishUpdate: record', 'an update leaves'],
   ['sync mirror/trees.ts finishUpdate: fs.syncDirectory(folder)', 'a plan is durable'],

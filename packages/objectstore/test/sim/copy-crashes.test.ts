@@ -189,3 +189,18 @@ test('an outdated copy is kept and put back whole, and goes only if covered (O-8
     assert.deepEqual(left.sort(), ['copy.former-1', ...(isCovered ? [] : ['copy.former-2'])]);
   }
 });
+
+test('an outdated copy that is removed in part has lost its node record (O-85b)', async () => {
+  let partialCount = 0;
+  for (let seed = 0; seed < 200; seed++) {
+    const { disk, run, fill, filesIn } = machineOf(seed);
+    await fill('/copy/copy.outdated-7', OLD);
+    await run(async (_, locked) => discardOutdated(await locked('/copy'), [7]), 1 + (seed % 25));
+    disk.losePower();
+    if (disk.tree.find('/copy/copy.outdated-7') === undefined) continue;
+    const left = await filesIn('/copy/copy.outdated-7');
+    if ('node.json' in left) assert.deepEqual(left, OLD, `seed ${seed}`);
+    else if (Object.keys(left).length > 0) partialCount++;
+  }
+  assert.ok(partialCount > 0);
+});
