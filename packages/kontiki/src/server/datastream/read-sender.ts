@@ -44,7 +44,10 @@ export class ReadSender {
   /** Has `transfer` reject, also while it waits for the reader. */
   stop(reason: Error): void {
     this.#stopReason ??= reason;
-    this.#wake?.();
+    if (this.#wake === undefined) return;
+    // A chunk that waits in the socket may be changed by its source from now on.
+    this.#connection.destroy(reason);
+    this.#wake();
   }
 
   /**
@@ -55,12 +58,7 @@ export class ReadSender {
     const source = open();
     const chunks =
       Symbol.asyncIterator in source ? source[Symbol.asyncIterator]() : source[Symbol.iterator]();
-    const onAbort = (): void => {
-      const reason = toError(signal?.reason);
-      // A chunk that waits in the socket may be changed by its source from now on.
-      if (this.#wake !== undefined) this.#connection.destroy(reason);
-      this.stop(reason);
-    };
+    const onAbort = (): void => this.stop(toError(signal?.reason));
     signal?.addEventListener('abort', onAbort);
     try {
       for (;;) {

@@ -25,6 +25,7 @@ import { wrapFetch } from '#src/rpc/datastream/extensions.js';
 import { failureOfReply } from '#src/rpc/datastream/failures.js';
 import { createHead } from '#src/rpc/datastream/packet-codec.js';
 import { SocketTransport } from '#src/rpc/datastream/socket-transport.js';
+import { createDeferred } from '#src/runtime/deferred.js';
 import { createTlsIssuer } from '#src/testing/certificates.js';
 import { eventually } from '#src/testing/eventually.js';
 import { findFreePorts } from '#src/testing/process/free-ports.js';
@@ -224,6 +225,31 @@ test('a resolver may serve a read-only stream, decline it, or refuse it', async 
   const read = (query: string) => readText(client().dataStream().streamReadOnly(query));
   assert.deepEqual([await read('ab'), await read('a')], ['abab', '?']);
   await assert.rejects(read(''), /from Server n0: no name/);
+});
+
+test('a closing server sends no more of a chunk that its source has taken back', async (t) => {
+  // More than the sockets and the reader's window hold.
+  const chunk = Buffer.alloc(64 << 20);
+  const ended = createDeferred();
+  const { server, client } = await start(t, {
+    *dataStreamResolver() {
+      try {
+        yield chunk;
+      } finally {
+        chunk.fill(1);
+        ended.resolve();
+      }
+    },
+  });
+  const input = client().dataStream().streamReadOnly('a');
+  await once(input, 'readable');
+  const closed = server.close();
+  await ended.promise;
+  const readAll = async (): Promise<void> => {
+    for await (const part of input) assert.ok(!part.includes(1), 'it has read changed bytes');
+  };
+  await assert.rejects(readAll, { code: 'RAFT_DATA_STREAM' });
+  await closed;
 });
 
 test('the gauge of I/O threads counts those of gRPC and those of data streams', async (t) => {
