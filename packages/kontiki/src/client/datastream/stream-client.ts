@@ -66,7 +66,10 @@ export class StreamClient {
     this.#windowPackets = properties.get('raft.client.data-stream.outstanding-requests.max');
   }
 
-  /** Sends the header. Throws InvalidArgumentError when the primary has no address. */
+  /**
+   * Sends the header. Throws InvalidArgumentError when the primary has no address, and
+   * AlreadyClosedException after the client's close.
+   */
   upload(
     streamId: number,
     message: Uint8Array,
@@ -74,6 +77,7 @@ export class StreamClient {
     onFailure: (error: Error) => void,
   ): Upload {
     const { core, properties, requests } = this.#options;
+    if (core.isClosed) throw core.closedError();
     const { routingTable } = options;
     const primary = routingTable?.primary ?? options.primary ?? core.leader.leaderId;
     const table = routingTable && encodeRoutingTable(routingTable);
@@ -105,6 +109,7 @@ export class StreamClient {
   ): AsyncGenerator<Uint8Array, void> {
     const { core, requests } = this.#options;
     outerSignal.throwIfAborted();
+    if (core.isClosed) throw core.closedError();
     const controller = new AbortController();
     const { signal } = controller;
     outerSignal.addEventListener('abort', () => controller.abort(outerSignal.reason));

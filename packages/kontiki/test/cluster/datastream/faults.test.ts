@@ -72,6 +72,29 @@ test('an abort, and the close of the client, have the servers clean up at once',
   }
 });
 
+for (const [kind, begin] of [
+  ['an upload', (client: RaftClient) => client.dataStream().stream('a', { commit: false }).close()],
+  ['a read', (client: RaftClient) => client.dataStream().streamReadOnly('a').toArray()],
+] as const) {
+  test(`${kind} fails if its client closes at any step of its opening`, async () => {
+    await using t = await startStreamCluster();
+    await using earlier = t.cluster.client({ leaderId: t.ids[0] });
+    // This loads the code, so that the opening takes only microtasks.
+    await begin(earlier);
+    for (let steps = 0; steps < 10; steps++) {
+      const client = t.cluster.client({ leaderId: t.ids[0] });
+      const close = async (): Promise<void> => {
+        for (let step = 0; step < steps; step++) await undefined;
+        await client.close();
+      };
+      const race = () =>
+        Promise.all([assert.rejects(begin(client), { code: 'RAFT_ALREADY_CLOSED' }), close()]);
+      // A stream opens in a later tick. Begun in a tick, it does so before any microtask runs.
+      await new Promise((resolve) => process.nextTick(() => resolve(race())));
+    }
+  });
+}
+
 test('the stream of a client that died is cleaned up after the grace period', async () => {
   // A cut reaches data streams only in memory.
   await using t = await startStreamCluster({ [GRACE]: 20 }, { rpc: 'memory' });
