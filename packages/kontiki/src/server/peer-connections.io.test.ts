@@ -1,12 +1,23 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Logger } from '../common/logger.js';
+import { type Logger, NULL_LOGGER } from '../common/logger.js';
 import { MetricRegistries } from '../metrics/metric-registries.js';
+import { RaftGroupId } from '../protocol/ids.js';
 import { createPeer } from '../protocol/peer.js';
 import { TEST_LIMITS } from '../rpc/conformance/harness.test-support.js';
 import { GrpcTransport } from '../rpc/grpc/index.js';
+import { MemoryTransport } from '../rpc/memory/index.js';
+import { nodeRuntime } from '../runtime/node-runtime.js';
 import { PeerConnections } from './peer-connections.js';
 import { ConnectionMetrics } from './telemetry/connection-metrics.js';
+
+const SETTINGS = {
+  heartbeatChannel: true,
+  requestTimeoutMs: 1_000,
+  appendConnections: 1,
+  connectionPolicy: 'hash',
+  nowMs: () => 0,
+} as const;
 
 test('a member with an invalid address is logged once and tolerated', () => {
   const lines: string[] = [];
@@ -17,13 +28,7 @@ test('a member with an invalid address is logged once and tolerated', () => {
   const connections = new PeerConnections(
     new GrpcTransport(),
     { tls: undefined, limits: TEST_LIMITS },
-    {
-      heartbeatChannel: true,
-      requestTimeoutMs: 1_000,
-      appendConnections: 1,
-      connectionPolicy: 'hash',
-      nowMs: () => 0,
-    },
+    SETTINGS,
     new ConnectionMetrics(new MetricRegistries(), 'n1'),
     logger,
   );
@@ -34,4 +39,31 @@ test('a member with an invalid address is logged once and tolerated', () => {
   assert.match(lines.join('\n'), /^error .*"newhost"\nerror .*"n2:98720"$/);
   assert.ok(connections.stubsOf(createPeer({ id: 'n2', address: 'n2:9872' })) !== undefined);
   connections.close(0);
+});
+
+test('the gauges of an address count the connections of every id that has used it', (t) => {
+  const registries = new MetricRegistries();
+  const connections = new PeerConnections(
+    new MemoryTransport({ runtime: nodeRuntime() }),
+    { tls: undefined, limits: TEST_LIMITS },
+    SETTINGS,
+    new ConnectionMetrics(registries, 'n1'),
+    NULL_LOGGER,
+  );
+  t.after(() => connections.close(0));
+  const groupId = RaftGroupId.parse('demoRaftGroup123');
+  const ignore = (): void => undefined;
+  const listener = { onReply: ignore, onDrain: ignore, onEnd: ignore };
+  const [former, successor] = ['n2', 'n3'].map((id) =>
+    connections.stubsOf(createPeer({ id, address: 'host:9872' })),
+  );
+  const groups = (): unknown => {
+    const samples = registries.list().flatMap((registry) => registry.snapshot());
+    return Object(samples.find(({ name }) => name.endsWith('_groups'))).value;
+  };
+  former?.openAppendStream(groupId, listener);
+  successor?.openAppendStream(groupId, listener);
+  assert.equal(groups(), 2);
+  former?.releaseAppends(groupId);
+  assert.equal(groups(), 1);
 });
