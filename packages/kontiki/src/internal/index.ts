@@ -27,7 +27,11 @@ export {
   copySocketHandle,
   type SocketHandle,
 } from '../rpc/threads/accepting.js';
-export { replaceSharedPool, sharedPool } from '../rpc/threads/elastic/elastic-pool.js';
+export {
+  declineSharedPool,
+  replaceSharedPool,
+  sharedPool,
+} from '../rpc/threads/elastic/elastic-pool.js';
 export { ThreadedTransport } from '../rpc/threads/index.js';
 export { isRetainedBy } from '../rpc/threads/server-stream.js';
 export { isAnyThreadStuck, Supervisor, startWorker } from '../rpc/threads/supervisor.js';

@@ -1,7 +1,7 @@
 /** The entry point of a gateway thread. */
 import { parentPort, type Transferable, workerData } from 'node:worker_threads';
 import { nodeRuntime } from 'kontiki';
-import { busyMeter } from 'kontiki/internal';
+import { busyMeter, declineSharedPool } from 'kontiki/internal';
 import { installedRelease } from '../../common/release.js';
 import { StoreError } from '../../model/errors.js';
 import { machineFileSystem } from '../../rpc/file-system.js';
@@ -13,6 +13,8 @@ if (workerData?.release !== installedRelease()) {
   const what = `release ${installedRelease()} was installed while this node runs another`;
   throw new StoreError('InvalidConfiguration', `${what}: restart the node`);
 }
+// The gateway threads already follow the load, within bounds that further threads would exceed.
+declineSharedPool();
 const port = parentPort;
 const thread = new GatewayThread({
   runtime: nodeRuntime(),

@@ -293,6 +293,11 @@ export function sharedPool(): ElasticPool | undefined {
   return shared.pool;
 }
 
+/** Keeps the traffic of servers and clients that start later on the calling thread. */
+export function declineSharedPool(): void {
+  shared = { pool: undefined };
+}
+
 /** For tests with peers of other kinds: servers and clients that start later use this machine. */
 export function replaceSharedPool(machine: Omit<PoolMachine, 'createThread'>): ElasticPool {
   const pool = new ElasticPool({ ...machine, createThread: createWorker });
