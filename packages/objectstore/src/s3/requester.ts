@@ -1,6 +1,6 @@
 /**
  * A client that has timed out may repeat its write elsewhere, and then change the key again. The
- * write that it has abandoned must not undo that change when the OM is back (spec: S3-64a).
+ * write that it has abandoned must not undo that change when the OM is back (S3-64a).
  */
 import type { ServiceClient } from '../rpc/control/service.js';
 import { clientGone, type Exchange } from './http/exchange.js';
