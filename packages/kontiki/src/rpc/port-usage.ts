@@ -35,7 +35,7 @@ export function clearUsage(usage: PortUsage): void {
   for (const counter of Object.values(Usage)) setUsage(usage, counter, 0);
 }
 
-/** A limit on the memory of all threads of a port. */
+/** A limit on the memory of all threads of a port. @internal */
 export interface PortLimit {
   readonly usage: PortUsage;
   readonly limitBytes: number;

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { MalformedMessageError } from '../../proto/wire/errors.js';
 import { ResourceUnavailableException } from '../../protocol/exceptions.js';
+import { newUsage, Usage } from '../port-usage.js';
 import { failureOfReply } from './failures.js';
 import { packetBuffers } from './packet-buffers.js';
 import { createHead, type Direction, decodeCommitInfos, encodeHead } from './packet-codec.js';
@@ -148,8 +149,9 @@ test('reading pauses while the window is full, and a close frees a partial packe
 });
 
 test("a thread exceeds its share only within the port's limit, and always gets its share", () => {
-  const port = { limitBytes: 4 * MIB, usedKiB: new Int32Array(1) };
-  const ofThread = () => new ReceiveMemory(packetBuffers(), MIB, port);
+  const port = newUsage();
+  const ofThread = () =>
+    new ReceiveMemory(packetBuffers(), MIB, { limitBytes: 4 * MIB, usage: newUsage(port) });
   const [first, second] = [ofThread(), ofThread()];
   second.reserve(MIB);
   first.reserve(3 * MIB);
@@ -158,7 +160,8 @@ test("a thread exceeds its share only within the port's limit, and always gets i
   first.reserve(MIB);
   second.reserve(MIB);
   assert.throws(() => second.reserve(1_024), ResourceUnavailableException);
-  assert.deepEqual([first.usedBytes, second.usedBytes, ...port.usedKiB], [4 * MIB, MIB, 5 * 1_024]);
+  const portKiB = port.all[Usage.INBOUND_KIB];
+  assert.deepEqual([first.usedBytes, second.usedBytes, portKiB], [4 * MIB, MIB, 5 * 1_024]);
 });
 
 test('connections get one packet each when memory is scarce, and none at its limit', () => {

@@ -2,9 +2,10 @@ import { assert } from '../../common/errors.js';
 import { MalformedMessageError } from '../../proto/wire/errors.js';
 import { ResourceUnavailableException } from '../../protocol/exceptions.js';
 import type { BufferPool } from '../buffer-pool.js';
+import { MemoryShare, type PortLimit, Usage } from '../port-usage.js';
 import { capacityFor } from './packet-buffers.js';
 import { type Direction, decodeHead, headBytesAt, NO_BYTES, PREFIX_BYTES } from './packet-codec.js';
-import type { Packet, PacketHead, PortMemory } from './types.js';
+import type { Packet, PacketHead } from './types.js';
 
 /** A connection stops reading while the packets that it has delivered hold this much memory. */
 export const WINDOW_BYTES = 8 * 1024 * 1024;
@@ -16,45 +17,40 @@ const HEAD_BUFFER_BYTES = 8 * 1024;
 /** The memory that the received packets of several connections hold. */
 export class ReceiveMemory {
   readonly pool: BufferPool;
+  readonly #shareBytes: number;
   readonly #limitBytes: number;
-  readonly #port: PortMemory | undefined;
-  #usedBytes = 0;
+  readonly #used: MemoryShare;
 
-  constructor(pool: BufferPool, limitBytes = Number.POSITIVE_INFINITY, port?: PortMemory) {
+  /** With a `port`, the limit is that of the port, and this thread can always use `shareBytes`. */
+  constructor(pool: BufferPool, shareBytes = Number.POSITIVE_INFINITY, port?: PortLimit) {
     this.pool = pool;
-    this.#limitBytes = limitBytes;
-    this.#port = port;
+    this.#shareBytes = shareBytes;
+    this.#limitBytes = port?.limitBytes ?? shareBytes;
+    this.#used = new MemoryShare(shareBytes, Usage.INBOUND_KIB, port);
   }
 
   get usedBytes(): number {
-    return this.#usedBytes;
+    return this.#used.heldBytes;
   }
 
   get isScarce(): boolean {
-    return this.#usedBytes >= this.#limitBytes * THROTTLE_FRACTION;
+    return this.usedBytes >= this.#shareBytes * THROTTLE_FRACTION;
   }
 
   /** Throws ResourceUnavailableException at the limit. */
   reserve(bytes: number): void {
-    const portBytes = this.#add(bytes);
-    const limitBytes = this.#port?.limitBytes ?? this.#limitBytes;
-    if (this.#usedBytes <= this.#limitBytes || portBytes <= limitBytes) return;
+    // The bytes count before the check, so that two threads cannot both take the last ones.
+    this.#used.add(bytes);
+    if (this.#used.fits()) return;
     this.free(bytes);
     throw new ResourceUnavailableException(
-      `received packets would take more than ${limitBytes} bytes: send smaller packets, ` +
+      `received packets would take more than ${this.#limitBytes} bytes: send smaller packets, ` +
         'or raise kontiki.datastream.server.byte-limit',
     );
   }
 
   free(bytes: number): void {
-    this.#add(-bytes);
-  }
-
-  /** Takes a multiple of 1 KiB, as all buffers are. Returns the bytes that the whole port holds. */
-  #add(bytes: number): number {
-    this.#usedBytes += bytes;
-    if (this.#port === undefined) return this.#usedBytes;
-    return 1_024 * Atomics.add(this.#port.usedKiB, 0, bytes / 1_024) + bytes;
+    this.#used.add(-bytes);
   }
 }
 

@@ -7,6 +7,7 @@
  */
 
 import type { CallId } from '../../protocol/ids.js';
+import type { PortLimit } from '../port-usage.js';
 import type { ThreadCount } from '../thread-count.js';
 import type { PeerIdentity, TlsOptions } from '../transport.js';
 
@@ -86,14 +87,7 @@ export interface ListenOptions {
   readonly memoryBytesMax: number;
   readonly connectionsMax: number;
   /** Lets a thread exceed `memoryBytesMax` while all threads of the port are within its limit. */
-  readonly portMemory?: PortMemory;
-}
-
-/** @internal */
-export interface PortMemory {
-  readonly limitBytes: number;
-  /** One counter in shared memory, for the packets of all threads. */
-  readonly usedKiB: Int32Array;
+  readonly portMemory?: PortLimit;
 }
 
 /** @internal */

@@ -1,4 +1,5 @@
 import { ResourceUnavailableException } from '../../../protocol/exceptions.js';
+import { clearUsage, newUsage, type PortUsage } from '../../port-usage.js';
 import {
   type ListenerEvents,
   MovablePort,
@@ -24,16 +25,14 @@ interface StreamListener extends PortListener {
   listen(descriptor: number | undefined): Promise<void>;
 }
 
-const newCounter = (): Int32Array => new Int32Array(new SharedArrayBuffer(4));
-
 /** A data stream server on a `MovablePort`. */
 export class MovableStreamPort implements PacketServer {
   readonly address: PacketServer['address'];
   readonly #options: StreamPortOptions;
   readonly #home: SocketServer;
   readonly #port: MovablePort<StreamListener>;
-  /** See `PortMemory`. Each burst has its own, because a thread that dies subtracts nothing. */
-  #usedKiB = newCounter();
+  /** Each burst has its own, because a thread can end before all its packets are released. */
+  #usage = newUsage();
 
   private constructor(options: StreamPortOptions, home: SocketServer) {
     this.address = home.address;
@@ -77,7 +76,8 @@ export class MovableStreamPort implements PacketServer {
 
   #createListener(thread: ThreadLink, events: ListenerEvents): StreamListener {
     const ends = this.#options.endsIn(thread);
-    if (this.#port.listeners.size === 0) this.#usedKiB = newCounter();
+    if (this.#port.listeners.size === 0) this.#usage = newUsage();
+    const usage = newUsage(this.#usage);
     let listener: ThreadListener | undefined;
     return {
       get isAlive() {
@@ -85,8 +85,12 @@ export class MovableStreamPort implements PacketServer {
       },
       listen: async (descriptor) => {
         const accept = acceptIn(thread, this.#options);
-        listener = await ends.listen(OWNER, this.#threadOptions(), accept, descriptor);
-        void listener.ended.then(() => (thread.isGone ? events.onLost() : events.onClosed()));
+        listener = await ends.listen(OWNER, this.#threadOptions(usage), accept, descriptor);
+        void listener.ended.then(() => {
+          clearUsage(usage);
+          if (thread.isGone) events.onLost();
+          else events.onClosed();
+        });
       },
       retire: () => listener?.retire(),
       close: async () => await listener?.close(),
@@ -97,11 +101,11 @@ export class MovableStreamPort implements PacketServer {
    * Each thread gets a share of the memory, but enough for four of the largest packets. It may also
    * use what the others leave, because a packet that finds no memory fails its streams.
    */
-  #threadOptions(): ListenOptions {
+  #threadOptions(usage: PortUsage): ListenOptions {
     const { listen, context } = this.#options;
     const leastBytes = Math.min(listen.memoryBytesMax, 4 * listen.packetBytesMax);
     const memoryBytesMax = Math.max(leastBytes, listen.memoryBytesMax / context.pool.threadsMax);
-    const portMemory = { limitBytes: listen.memoryBytesMax, usedKiB: this.#usedKiB };
+    const portMemory = { limitBytes: listen.memoryBytesMax, usage };
     return { ...listen, port: this.address.port, memoryBytesMax, portMemory };
   }
 }
