@@ -26,7 +26,7 @@ async function slowLinkTo(port: number) {
 async function windowKibOf(
   growsWindow: boolean,
   inboundMemoryBytes: number,
-  serverWindowKib?: number,
+  { serverWindowKib, awaitedKib = 0 }: { serverWindowKib?: number; awaitedKib?: number } = {},
 ): Promise<number> {
   const limits = { ...TEST_LIMITS, flowControlWindowBytes: 64 * KIB, growsWindow };
   const transport = new GrpcTransport();
@@ -62,7 +62,10 @@ async function windowKibOf(
         echo.halfClose();
       });
     }
-    return ((1_000 - received) * MESSAGE.length - stream.bufferedBytes) / KIB;
+    const sentKib = () => ((1_000 - received) * MESSAGE.length - stream.bufferedBytes) / KIB;
+    // The socket takes a large window only in several steps.
+    await eventually(`${awaitedKib} KiB in flight`, () => sentKib() >= awaitedKib);
+    return sentKib();
   } finally {
     channel.close(0);
     await server.close(0);
@@ -84,8 +87,8 @@ test('a window grows on a link with a delay, as far as the memory limit allows',
 test('a small first window grows to the given size at once, within the budget', async () => {
   // By doubling alone, the 2,400 KiB before the pause would not lead to such a window.
   const [grown, limited] = await Promise.all([
-    windowKibOf(true, 1 << 30, 8_192),
-    windowKibOf(true, 8 * 256 * KIB, 8_192),
+    windowKibOf(true, 1 << 30, { serverWindowKib: 8_192, awaitedKib: 4_097 }),
+    windowKibOf(true, 8 * 256 * KIB, { serverWindowKib: 8_192 }),
   ]);
   assert.ok(grown > 4_096, `${grown} KiB`);
   assert.ok(limited <= 64 + 256, `${limited} KiB`);
