@@ -241,7 +241,7 @@ describe('a stream of a lending method', () => {
         assert.deepEqual(await loansOf('/test.Loans/lending'), [1, 0]);
         assert.deepEqual(await loansOf('/test.Loans/other'), [0, 1]);
       } finally {
-        await channel.close();
+        channel.close(0);
         await server.close(0);
         await transport.close();
       }
