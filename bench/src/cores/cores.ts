@@ -4,6 +4,7 @@ import { helpOf, runParts } from '../settings/settings.js';
 import { burst } from './burst.js';
 import { catchUp } from './catch-up.js';
 import { connections, library } from './library.js';
+import { omProcess } from './om-process.js';
 import { requireSlowCores } from './slow-cores.js';
 import { floor, store } from './store.js';
 import { compose, dfsio } from './transfers.js';
@@ -15,6 +16,7 @@ const PARTS: Readonly<Record<string, SettingsPart>> = {
   'catch-up': catchUp,
   store,
   floor,
+  'om-process': omProcess,
   dfsio,
   compose,
 };

@@ -2,7 +2,7 @@
 import { requireDisk } from '../disk.js';
 import type { SettingsOptions } from '../settings/options.js';
 import type { SettingsPart } from '../settings/part.js';
-import { withKontiki } from '../store/kontiki-cluster.js';
+import { type KontikiSetup, withKontiki } from '../store/kontiki-cluster.js';
 import { perSecond, type Timing } from '../store/loop.js';
 import { figure, printTable, quotient, step } from '../store/markdown.js';
 import { parseStoreOptions } from '../store/options.js';
@@ -19,8 +19,8 @@ import { BIG_MACHINE } from './library-model.js';
 import { busiestText, percent } from './report.js';
 import { idleMachines, type Machine, type ModelUsage, SlowCores, threadsOf } from './slow-cores.js';
 
-const CORES = 8;
-const SHARE = 0.1;
+export const CORES = 8;
+export const SHARE = 0.1;
 /** MinIO has nothing to compile. */
 const MINIO_WARM_SECONDS = 5;
 /** Each of the floor's processes compiles its own code. */
@@ -30,7 +30,7 @@ const STARTING_SECONDS = 5;
 /** Four doublings give eight threads. */
 const STARTING_ROUNDS = 4;
 const SECONDS = 10;
-const SPACE_BYTES = 25e9;
+export const SPACE_BYTES = 25e9;
 
 /** V8 compiles in each gateway thread, which takes `warmSeconds` of the two real cores. */
 const SIZES = [
@@ -109,12 +109,16 @@ async function measure(
   }
 }
 
-function withNode(options: SettingsOptions, use: (node: S3Service) => Promise<void>) {
+export function withNode(
+  options: SettingsOptions,
+  use: (node: S3Service) => Promise<void>,
+  setup: KontikiSetup = {},
+): Promise<void> {
   const env = {
     ...{ KONTIKI_TEST_CORES: `${CORES}`, KONTIKI_TEST_S3_THREADS: '0' },
     NODE_OPTIONS: `--require ${JSON.stringify(BIG_MACHINE)}`,
   };
-  return withKontiki(storeOptions(options), { env }, use);
+  return withKontiki(storeOptions(options), { ...setup, env }, use);
 }
 
 const partOf = (

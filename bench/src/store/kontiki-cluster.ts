@@ -37,6 +37,8 @@ export interface KontikiSetup {
   /** The number of `--disk` directories of each node. */
   readonly disks?: number;
   readonly env?: Readonly<Record<string, string>>;
+  /** The `--roles` of each process, in place of those that follow from the options. */
+  readonly roles?: readonly string[] | undefined;
 }
 
 /** The roles of the processes that form the cluster, and of those that join. A `node` has all. */
@@ -74,10 +76,11 @@ export function withKontiki(
     redundancy,
     disks = 0,
     env,
+    roles: given,
   }: KontikiSetup,
   action: (cluster: KontikiCluster) => Promise<void>,
 ): Promise<void> {
-  const [founders, joiners] = rolesOf(options);
+  const [founders, joiners] = given ? [given, []] : rolesOf(options);
   const roles = [...founders, ...joiners];
   const isOm = (index: number) => roles[index] === 'node' || roles[index] === 'om';
   return inDirectory(options.directory, async (directory) => {
