@@ -29,8 +29,16 @@ function replaceMachine() {
   os.cpus = () => Array.from({ length: cores }, idleCore);
   os.totalmem = () => MEMORY_BYTES;
   const { readFileSync } = fs;
-  fs.readFileSync = (path, options) =>
-    typeof path === 'string' && CONTROL_GROUP_LIMIT.test(path) ? '' : readFileSync(path, options);
+  const statLine = (name, count) => `${name} 0 0 0 ${count * idleCore().times.idle} 0 0 0 0 0 0\n`;
+  fs.readFileSync = (path, options) => {
+    if (path === '/proc/stat') {
+      const each = Array.from({ length: cores }, (_, core) => statLine(`cpu${core}`, 1));
+      return statLine('cpu ', cores) + each.join('');
+    }
+    return typeof path === 'string' && CONTROL_GROUP_LIMIT.test(path)
+      ? ''
+      : readFileSync(path, options);
+  };
   syncBuiltinESMExports();
 }
 

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { syncBuiltinESMExports } from 'node:module';
+import os from 'node:os';
 import { describe, it } from 'node:test';
 import { controlGroupLimits, spareCoresMeter, threadCoresMeter } from './machine.js';
 
@@ -41,5 +43,44 @@ describe('the means of a process', () => {
   it('counts no idle core that the quota of the process would not let it use', () => {
     const spareCores = spareCoresMeter(0.1);
     assert.ok(spareCores() <= 0.1);
+  });
+
+  /** The spare cores of four, after each has spent these ticks in the states of `/proc/stat`. */
+  function spareAfter(ticks: number[]): number {
+    let rounds = 1;
+    const line = (name: string, cores: number) =>
+      `${name} ${ticks.map((one) => one * cores * rounds).join(' ')}\n`;
+    const stat = () =>
+      `${line('cpu ', 4)}${[0, 1, 2, 3].map((n) => line(`cpu${n}`, 1)).join('')}intr 9 1 2\n`;
+    const spareCores = spareCoresMeter(1e9, (path) => (path === '/proc/stat' ? stat() : ''));
+    spareCores();
+    rounds++;
+    return spareCores();
+  }
+
+  it('counts a core as idle while its last task waits for a drive', () => {
+    assert.equal(spareAfter([20, 0, 5, 0, 75, 0, 0, 0, 0, 0]), 3);
+  });
+
+  it('counts the time of the network stack and of other guests as used', () => {
+    assert.equal(spareAfter([20, 0, 5, 25, 0, 0, 25, 25, 0, 0]), 1);
+    assert.equal(spareAfter([75, 0, 0, 25, 0, 0, 0, 0, 50, 0]), 1);
+  });
+
+  it('does not ask Linux for the clock rates of the cores, which can take seconds', (t) => {
+    const cpus = t.mock.method(os, 'cpus');
+    syncBuiltinESMExports();
+    t.after(() => {
+      cpus.mock.restore();
+      syncBuiltinESMExports();
+    });
+    spareAfter([1, 0, 0, 1, 0, 0, 0, 0, 0, 0]);
+    assert.equal(cpus.mock.callCount(), 0);
+    spareCoresMeter(4, () => '')();
+    assert.equal(cpus.mock.callCount(), 1, 'other systems have no such file');
+  });
+
+  it('goes by the quota alone in a sandbox that reports no times', () => {
+    assert.ok(spareAfter([0, 0, 0, 0, 0, 0, 0, 0, 0, 0]) > 4);
   });
 });

@@ -90,25 +90,36 @@ export function threadCoresMeter(read = textOf): () => number {
 }
 
 /**
+ * The ticks of all cores. On Linux, `cpus()` also reads each core's clock rate, which blocks for
+ * 20 ms a core on some servers. It also omits the time in which an idle core waits for a drive.
+ */
+function ticksOf(read: typeof textOf): { cores: number; idle: number; total: number } {
+  const sum = (ticks: number[]): number => ticks.reduce((all, one) => all + one, 0);
+  const [ofAll, ...each] = read('/proc/stat').match(/^cpu.*/gm) ?? [];
+  if (ofAll !== undefined) {
+    // user, nice, system, idle, iowait, irq, softirq and steal
+    const ticks = ofAll.split(/ +/).slice(1, 9).map(Number);
+    return { cores: each.length, idle: sum(ticks.slice(3, 5)), total: sum(ticks) };
+  }
+  const all = cpus().map(({ times }) => times);
+  const idle = sum(all.map((times) => times.idle));
+  return { cores: all.length, idle, total: sum(all.flatMap(Object.values)) };
+}
+
+/**
  * Each call returns the cores that were idle since the last call, as far as the process's quota of
  * `allowedCores` would let it use them.
  */
-export function spareCoresMeter(allowedCores: number): () => number {
+export function spareCoresMeter(allowedCores: number, read = textOf): () => number {
   const usedCores = coresMeter(processCpuMs);
-  let last = { idle: 0, total: 0 };
+  let last = { cores: 0, idle: 0, total: 0 };
   return () => {
-    const all = cpus().map(({ times }) => times);
     const before = last;
-    last = {
-      idle: all.reduce((sum, { idle }) => sum + idle, 0),
-      total: all.reduce((sum, one) => sum + one.idle + one.user + one.nice + one.sys + one.irq, 0),
-    };
+    last = ticksOf(read);
     const allowed = allowedCores - usedCores();
     // Some sandboxes report no times.
     if (last.total <= before.total) return allowed;
-    return Math.min(
-      allowed,
-      (all.length * (last.idle - before.idle)) / (last.total - before.total),
-    );
+    const idle = (last.idle - before.idle) / (last.total - before.total);
+    return Math.min(allowed, last.cores * idle);
   };
 }
