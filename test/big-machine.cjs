@@ -16,7 +16,7 @@ const { basename, join } = require('node:path');
 const { isMainThread } = require('node:worker_threads');
 
 const MEMORY_BYTES = 16 * 1024 ** 3;
-const CONTROL_GROUP_LIMIT = /^\/sys\/fs\/cgroup\/.*\.(max|cfs_quota_us|limit_in_bytes)$/;
+const CONTROL_GROUP_LIMIT = /^\/sys\/fs\/cgroup\/.*\.(max|high|cfs_quota_us|limit_in_bytes|stat)$/;
 const { env } = process;
 const cores = Number(env.KONTIKI_TEST_CORES ?? 8);
 

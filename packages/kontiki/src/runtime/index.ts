@@ -1,4 +1,4 @@
-export { memoryBytes } from './memory.js';
+export { machineMeans } from './machine.js';
 export { type MetricReporterOptions, reportMetrics } from './metric-reporter.js';
 export { loadNativeModule, type NativeModule } from './native-module.js';
 export {

@@ -30,6 +30,9 @@ describe('the means of a process', () => {
       'memory/a/memory.limit_in_bytes': `${GIB}\n`,
     };
     assert.deepEqual(limitsOf(unit), { cores: 2, memoryBytes: GIB });
+    // A container of version 1 sees no group above its own, but is told of their least limit.
+    const task = { 'memory/memory.stat': `rss 1\nhierarchical_memory_limit ${GIB}\n` };
+    assert.equal(limitsOf(task).memoryBytes, GIB);
   });
 
   it("counts the calling thread's own CPU time, and else that of the process", () => {

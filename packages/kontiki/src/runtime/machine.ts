@@ -13,6 +13,9 @@ function textOf(path: string): string {
   }
 }
 
+/** In version 1, the least limit of a group and of those above it, which a container cannot see. */
+const INHERITED_LIMIT = /^hierarchical_memory_limit (\d+)/m;
+
 export interface Means {
   readonly cores: number;
   readonly memoryBytes: number;
@@ -43,17 +46,22 @@ export function controlGroupLimits(read = textOf): Means {
       least('', (file) => Number(file('memory.max'))),
       least('', (file) => Number(file('memory.high'))),
       least('memory', (file) => Number(file('memory.limit_in_bytes'))),
+      least('memory', (file) => Number(INHERITED_LIMIT.exec(file('memory.stat'))?.[1])),
     ),
   };
 }
 
-/** What this process may use of its machine. */
+let means: Means | undefined;
+
+/** What this process may use of its machine, as of the first call. */
 export function machineMeans(): Means {
+  if (means !== undefined) return means;
   const { cores, memoryBytes } = controlGroupLimits();
-  return {
+  means = {
     cores: Math.min(cores, availableParallelism()),
     memoryBytes: Math.min(memoryBytes, totalmem()),
   };
+  return means;
 }
 
 /** Each call returns the part of the time since the last call in which this thread did not wait. */

@@ -2,7 +2,7 @@ import { ConfigurationError } from '../config/errors.js';
 import { LENDING_PATHS } from '../rpc/ratis/server/lent-messages.js';
 import { checkNettyTls } from '../rpc/rpc-type.js';
 import type { RpcServer, RpcTransport, ServiceDefinition, TlsOptions } from '../rpc/transport.js';
-import { memoryBytes, openFilesMax } from '../runtime/index.js';
+import { machineMeans, openFilesMax } from '../runtime/index.js';
 import type { ServerConfig } from './shared/server-config.js';
 
 /** TLS options per service. An unset slot falls back to `default`, and then to plaintext. */
@@ -79,7 +79,10 @@ export function connectionsMaxOf(config: ServerConfig, openFiles = openFilesMax(
 }
 
 /** The memory limit for unprocessed inbound messages, per listener and thread. */
-export function inboundMemoryOf(config: ServerConfig, processBytes = memoryBytes()): number {
+export function inboundMemoryOf(
+  config: ServerConfig,
+  processBytes = machineMeans().memoryBytes,
+): number {
   const { inboundBytesMax, transport } = config;
   const share = Math.min(inboundBytesMax, processBytes / 4) / acceptorsOf(config);
   return Math.max(share, 4 * transport.maxInboundMessageBytes);

@@ -1,6 +1,6 @@
 import { constants } from 'node:buffer';
-import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
+import { machineMeans } from '../../runtime/index.js';
 
 const MIB = 1 << 20;
 /** The heap that a server needs besides its store. */
@@ -30,10 +30,9 @@ let limits: MemoryLimits | undefined;
 export function memoryLimits(): MemoryLimits {
   if (limits !== undefined) return limits;
   const heap = oldGenerationBytes();
-  const memory = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
   limits = {
     // A snapshot must fit into one buffer for a subclass that overrides `restore`.
-    bytes: Math.floor(Math.min(memory / 2, constants.MAX_LENGTH * 0.85)),
+    bytes: Math.floor(Math.min(machineMeans().memoryBytes / 2, constants.MAX_LENGTH * 0.85)),
     // Less than half, because a follower holds two states while it loads its leader's snapshot.
     heapBytes: Math.floor(Math.max(heap - SERVER_HEAP_BYTES, heap / 4) * 0.4),
     historyBytes: Math.floor(Math.min(16 * MIB, heap / 16)),
