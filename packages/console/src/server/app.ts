@@ -16,8 +16,8 @@ export interface Outcome {
   readonly durationMs: number;
 }
 
-/** The status of a request whose client has left too early, as nginx writes it. */
-const CLIENT_CLOSED = 499;
+/** The outcome of a request whose client has left too early, with the status that nginx writes. */
+const CLIENT_CLOSED = { status: 499, error: 'ClientClosed' };
 
 /** What differs between the console of a Raft cluster and that of a store. */
 export interface Backend<Session> {
@@ -54,13 +54,12 @@ const ASSETS = new Map([
 
 function failureOf(call: Call, thrown: unknown): Pick<Outcome, 'status' | 'error'> {
   if (thrown instanceof ConsoleError) {
+    if (thrown.reason === 'Unavailable' && call.connection.isGone?.()) return CLIENT_CLOSED;
     const error = thrown instanceof ConfirmationRequired ? 'ConfirmationRequired' : thrown.reason;
     return { status: thrown.status, error };
   }
   const hasLeft = call.signal.aborted || call.request.errored;
-  return hasLeft
-    ? { status: CLIENT_CLOSED, error: 'ClientClosed' }
-    : { status: 500, error: 'Internal' };
+  return hasLeft ? CLIENT_CLOSED : { status: 500, error: 'Internal' };
 }
 
 /**

@@ -39,6 +39,8 @@ export interface Connection {
   /** The headers `User-Agent` and `Referer`, for the conditions of policies. */
   readonly userAgent?: string | undefined;
   readonly referer?: string | undefined;
+  /** Whether the browser has disconnected without its reply. Its changes must then be given up. */
+  readonly isGone?: (() => boolean) | undefined;
 }
 
 /** One request and its reply. */
@@ -58,18 +60,25 @@ export class Call {
     const [path = '', ...search] = (request.url ?? '').split('?');
     const controller = new AbortController();
     response.once('close', () => controller.abort());
+    // An action on the cluster may continue after its reply.
+    let isAnswered = false;
+    response.once('finish', () => {
+      isAnswered = true;
+    });
+    const { socket } = request;
     this.request = request;
     this.response = response;
     this.path = path;
     this.signal = controller.signal;
     // A socket that has closed no longer knows its peer, so this is read at once.
     this.connection = {
-      address: request.socket.remoteAddress,
-      isSecure: request.socket instanceof TLSSocket,
+      address: socket.remoteAddress,
+      isSecure: socket instanceof TLSSocket,
       forwardedFor: request.headers['x-forwarded-for']?.toString(),
       forwardedProto: request.headers['x-forwarded-proto']?.toString(),
       userAgent: request.headers['user-agent'],
       referer: request.headers.referer,
+      isGone: () => !isAnswered && !socket.writable,
     };
     this.#search = search.join('?');
   }

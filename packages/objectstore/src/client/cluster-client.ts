@@ -9,6 +9,8 @@ import type { ScmApi } from '../rpc/api/scm-api.js';
 import type { OmSite } from '../rpc/api/site-api.js';
 import type { Connections } from '../rpc/control/connections.js';
 import { LeaderClient } from '../rpc/control/leader-client.js';
+import { onBehalfOf, type Requester } from '../rpc/control/requester.js';
+import type { ServiceClient } from '../rpc/control/service.js';
 import { type BlockClientOptions, createBlockClient } from '../rpc/datanode/index.js';
 import type { OmSignIn } from '../rpc/om/sign-ins.js';
 import type { StoreRuntime } from '../rpc/transport.js';
@@ -40,13 +42,28 @@ export interface ClusterClientOptions {
 
 const MEMBERS_EVERY_MS = 10_000;
 
+type Service<Api> = ServiceClient<Api> & Pick<LeaderClient<Api>, 'members' | 'learn'>;
+
+/** A `ClusterClient` for code that does not own it. */
+export type Cluster = Omit<ClusterClient, 'close'>;
+
+/** The same clients, but those of the OM and the SCM give up once the requester has left. */
+export function clusterOnBehalfOf(requester: Requester, cluster: Cluster): Cluster {
+  const bound = <Api>(service: Service<Api>): Service<Api> => ({
+    ...onBehalfOf(requester, service),
+    members: service.members,
+    learn: (addresses) => service.learn(addresses),
+  });
+  return { ...cluster, om: bound(cluster.om), scm: bound(cluster.scm) };
+}
+
 /** The clients of all services of one cluster. The gateways and `ObjectStore` are built on it. */
 export class ClusterClient {
   readonly clusterId: string;
   readonly runtime: StoreRuntime;
   readonly connections: Pick<Connections, 'send'>;
-  readonly om: LeaderClient<OmApi & OmClock & OmKeys & OmDelivery & OmSignIn & OmSite & GroupApi>;
-  readonly scm: LeaderClient<ScmApi & GroupApi>;
+  readonly om: Service<OmApi & OmClock & OmKeys & OmDelivery & OmSignIn & OmSite & GroupApi>;
+  readonly scm: Service<ScmApi & GroupApi>;
   readonly blocks: ReturnType<typeof createBlockClient>;
   readonly data: DataAccess & SmallReads;
   readonly bucketDefaults: BucketDefaults;
@@ -97,7 +114,7 @@ export class ClusterClient {
     const { runtime, logger, onMembers } = options;
     const call = { signal: this.#closed.signal, timeoutMs: MEMBERS_EVERY_MS / 2 };
     const ask = async (service: 'om' | 'scm'): Promise<void> => {
-      const client: LeaderClient<GroupApi> = this[service];
+      const client: Service<GroupApi> = this[service];
       try {
         const { members } = await client.call('getMembers', {}, call);
         const addresses = members.map(({ address }) => address);

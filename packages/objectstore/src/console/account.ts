@@ -4,12 +4,13 @@ import { AdminAccess } from '../client/access/admin-access.js';
 import { RECHECK_MS } from '../client/access/held-rights.js';
 import { createSession, type Session } from '../client/access/sessions.js';
 import { ClusterAdmin } from '../client/admin/admin.js';
-import type { ClusterClient } from '../client/cluster-client.js';
+import { type Cluster, clusterOnBehalfOf } from '../client/cluster-client.js';
 import type { TransferQueue } from '../client/data/data-access.js';
 import type { EffectiveKey } from '../model/access/identities.js';
 import { isUnlimited } from '../model/access/rights.js';
 import { StoreError } from '../model/errors.js';
 import { DEFAULT_CALL_TIMEOUT_MS } from '../rpc/control/leader-client.js';
+import type { Requester } from '../rpc/control/requester.js';
 import { searchAuditFor } from './audit.js';
 import { Authorizer, type Client } from './authorizer.js';
 import { redundanciesOf } from './capacity.js';
@@ -44,7 +45,7 @@ export interface Gateway {
 }
 
 interface Login {
-  readonly cluster: ClusterClient;
+  readonly cluster: Cluster;
   readonly gateway: Gateway;
   readonly key: EffectiveKey;
   readonly client: Client;
@@ -103,8 +104,16 @@ function currentContent(login: Login, first: Content): () => Promise<Content> {
   };
 }
 
+const requesterOf = (client: Client): Requester => ({
+  get isGone() {
+    return client.isGone?.() ?? false;
+  },
+});
+
+/** The account gives up its calls to the cluster when the browser leaves (spec: O-38d). */
 export function accountOf(login: Login): StoreAccount {
-  const { cluster, key, client, gateway } = login;
+  const { cluster: lasting, key, client, gateway } = login;
+  const cluster = clusterOnBehalfOf(requesterOf(client), lasting);
   const { om } = cluster;
   const access = new Authorizer(cluster, key, client);
   const objects = new Objects(cluster, access);
@@ -134,11 +143,15 @@ export function accountOf(login: Login): StoreAccount {
       createBuckets: offersNewBucket(access),
     },
     users: { ...users, createAccount: (account) => users.createAccount(account).then(noted) },
+    // A user may close the tab right after signing out.
     signOut: async () =>
-      void (await shown(om.call('changeSessions', { ...access.caller, signsOut: true }))),
+      void (await shown(lasting.om.call('changeSessions', { ...access.caller, signsOut: true }))),
     delegate: (scope, terms) => delegate(login, scope, terms),
-    status: () => shown(statusOf(cluster)),
-    changeNode: (nodeId, action) => shown(admin[`${action}Node`](nodeId)),
+    // Other requests share the status, and use this account while the OM is away.
+    status: () => shown(statusOf(lasting)),
+    // A removal has several steps, and nothing takes it back.
+    changeNode: (nodeId, action) =>
+      shown((action === 'remove' ? new ClusterAdmin(lasting) : admin)[`${action}Node`](nodeId)),
     operate: (operation) => shown(operate(admin, operation)),
     listRedundancies: () => shown(cluster.scm.call('getStatus', {}).then(redundanciesOf)),
     explainFinding,

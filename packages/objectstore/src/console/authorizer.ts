@@ -18,12 +18,13 @@ import {
 } from '../rpc/api/om-api.js';
 import type { AuditNotes } from './audit.js';
 
-/** The browser's connection, for the conditions of policies. */
+/** The browser's connection, for the conditions of policies and the audit log. */
 export interface Client {
   readonly address?: string | undefined;
   readonly isSecure?: boolean | undefined;
   readonly userAgent?: string | undefined;
   readonly referer?: string | undefined;
+  readonly isGone?: (() => boolean) | undefined;
   readonly notes?: AuditNotes | undefined;
 }
 

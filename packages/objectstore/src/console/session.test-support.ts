@@ -1,9 +1,11 @@
 import type { AccessKeyOptions } from '../client/admin/admin.js';
 import type { EmbeddedStore } from '../node/embedded.js';
 
+type Store = Pick<EmbeddedStore, 'client'> & { node: Pick<EmbeddedStore['node'], 'consoleUrl'> };
+
 /** Sends `fields` as JSON with POST, and otherwise as the query. */
 export async function send(
-  store: EmbeddedStore,
+  store: Store,
   session: string,
   route: string,
   fields: object = {},
@@ -24,14 +26,14 @@ export async function send(
 }
 
 /** Creates an access key, and logs in to the console with it. */
-export async function logIn(store: EmbeddedStore, options: AccessKeyOptions) {
+export async function logIn(store: Store, options: AccessKeyOptions) {
   const key = await store.client.admin.createAccessKey(options);
   const credentials = { id: key.id, secret: key.secret };
   const { session } = (await send(store, '', 'POST session', credentials)).json;
   return { key, ...withSession(store, session) };
 }
 
-export function withSession(store: EmbeddedStore, session: string) {
+export function withSession(store: Store, session: string) {
   const call = (route: string, fields?: object, content?: Uint8Array) =>
     send(store, session, route, fields, content);
   const statusOf = async (...args: Parameters<typeof call>) => (await call(...args)).status;
@@ -41,7 +43,7 @@ export function withSession(store: EmbeddedStore, session: string) {
 export type ConsoleUser = Awaited<ReturnType<typeof logIn>>;
 
 /** Creates a user with a policy of its own name, and logs in. */
-export async function logInAsUser(store: EmbeddedStore, name: string, policy: string) {
+export async function logInAsUser(store: Store, name: string, policy: string) {
   const secret = `secret-of-${name}`;
   await store.client.admin.declare({
     policies: { [name]: JSON.parse(policy) },

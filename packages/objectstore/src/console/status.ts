@@ -9,7 +9,7 @@ import type {
   StorageStatus as StorageView,
   StoreStatus,
 } from 'kontiki-console';
-import type { ClusterClient } from '../client/cluster-client.js';
+import type { Cluster } from '../client/cluster-client.js';
 import { foldEffects } from '../client/status/causes.js';
 import { type ClusterStatus, type NodeSummary, readStatus } from '../client/status/status.js';
 import type { NodeRef } from '../model/blocks.js';
@@ -36,7 +36,7 @@ export function explainFinding(code: string): FindingHelp | undefined {
   return { meaning, remedy: forPage(remedy) };
 }
 
-export async function statusOf(cluster: ClusterClient): Promise<StoreStatus> {
+export async function statusOf(cluster: Cluster): Promise<StoreStatus> {
   const args = { limit: MAX_UNHEALTHY, onlyUnhealthy: true };
   const [status, [listed]] = await Promise.all([
     readStatus(cluster, undefined),

@@ -15,7 +15,7 @@ import {
 import { OMRequestSchema, OMResponseSchema, Type } from '../proto/gen/om_pb.js';
 import type { OmClient } from '../rpc/api/om-api.js';
 import type { ScmClient } from '../rpc/api/scm-api.js';
-import { startOzoneFrontEnd } from './index.js';
+import { type OzoneFrontEndOptions, startOzoneFrontEnd } from './index.js';
 import { DEFAULT_OZONE_SETTINGS, type OzoneSettings } from './settings.js';
 
 export const PREAMBLE = Buffer.from('hrpc\x09\0\0', 'latin1');
@@ -73,7 +73,10 @@ export function rawConnection(port: number) {
   return { socket, closed, next: async () => (await replies.next()).value };
 }
 
-export async function frontEnd(settings: Partial<OzoneSettings> = {}) {
+export async function frontEnd(
+  settings: Partial<OzoneSettings> = {},
+  optionsFor?: (om: OmClient) => Partial<OzoneFrontEndOptions>,
+) {
   const om = await localOm({ settings: { minPartBytes: 1 } });
   const state = {
     /** Where every container is. */
@@ -99,6 +102,7 @@ export async function frontEnd(settings: Partial<OzoneSettings> = {}) {
     metrics: new MetricRegistries(),
     runtime: nodeRuntime(),
     logger: NULL_LOGGER,
+    ...optionsFor?.(om),
   });
   const connection = rawConnection(server.rpcPort);
   connection.socket.write(PREAMBLE);

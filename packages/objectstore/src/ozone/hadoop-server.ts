@@ -99,6 +99,11 @@ class Connection {
     });
   }
 
+  /** A client that repeats a call on another connection gets the result that the OM has stored. */
+  get isGone(): boolean {
+    return !this.#socket.writable;
+  }
+
   /** Takes no more calls, and closes when those in flight are answered. */
   finish(): void {
     this.#isFinishing = true;
@@ -164,13 +169,14 @@ class Connection {
       frame,
     ) ??
       this.#options.submit(frame.request, {
+        requester: this,
         user: this.#user,
         address: this.#socket.remoteAddress,
         callId: id,
       }));
     this.#calls--;
     this.#activeMs = this.#options.runtime.clock.nowMs();
-    if (!this.#socket.writable) return;
+    if (this.isGone) return;
     const echo = { callId, retryCount, ...(hasId && { clientId }) };
     this.#socket.write(
       result instanceof Uint8Array

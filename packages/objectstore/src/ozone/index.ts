@@ -93,7 +93,11 @@ function createGrpcServer(options: HadoopServerOptions, host: string, port: numb
     inboundMemoryBytes: settings.maxBufferedBytes,
   });
   const serve = async (call: ServerCall): Promise<void> => {
-    const result = await submit(call.request, { address: call.peer.remoteAddress });
+    const requester = { isGone: false };
+    call.onCancel(() => {
+      requester.isGone = true;
+    });
+    const result = await submit(call.request, { requester, address: call.peer.remoteAddress });
     if (result instanceof Uint8Array) return call.reply(result);
     const message = `${result.className}: ${result.message}`;
     call.fail({ code: StatusCode.INTERNAL, message, metadata: {} });

@@ -20,6 +20,7 @@ import {
 } from '../proto/gen/om_pb.js';
 import type { OmClient } from '../rpc/api/om-api.js';
 import type { ScmClient } from '../rpc/api/scm-api.js';
+import { onBehalfOf, type Requester } from '../rpc/control/requester.js';
 import type { ServiceClient } from '../rpc/control/service.js';
 import { STEPS, subjectOf } from './audit.js';
 import { aclCommands } from './commands/acls.js';
@@ -70,6 +71,7 @@ const NOT_READY = 'org.apache.hadoop.ozone.om.exceptions.OMLeaderNotReadyExcepti
 const ANONYMOUS = 'ozone';
 
 export interface Caller {
+  readonly requester: Requester;
   readonly user?: string | undefined;
   readonly address?: string | undefined;
   /** The same for each repetition of a call. At most 48 ASCII characters. */
@@ -150,7 +152,8 @@ export class OzoneService {
   };
 
   async #serve(request: OMRequest, caller: Caller): Promise<Uint8Array | RemoteException> {
-    const { om, settings, host, logger } = this.#deps;
+    const { settings, host, logger } = this.#deps;
+    const om = onBehalfOf(caller.requester, this.#deps.om);
     const { cmdType } = request;
     const name = commandName(cmdType);
     const command = COMMANDS[name];

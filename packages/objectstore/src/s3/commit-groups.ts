@@ -14,7 +14,7 @@ import {
   type OmClient,
   type Written,
 } from '../rpc/api/om-api.js';
-import { onBehalfOf, type Requester } from './requester.js';
+import { onBehalfOf, type Requester } from '../rpc/control/requester.js';
 
 const GROUP_KEYS = loopSize(MAX_GROUP_KEYS, 3);
 /** The JSON of a group's keys. A larger key is a group of its own. */

@@ -8,6 +8,7 @@ import { messageOf } from '../model/errors.js';
 import type { IpRange } from '../model/ip-ranges.js';
 import { S3_VOLUME } from '../model/namespace.js';
 import { CURRENT } from '../rpc/api/om-api.js';
+import { onBehalfOf } from '../rpc/control/requester.js';
 import { authorize, authorizeRead } from './access.js';
 import { adminErrorReply } from './admin/errors.js';
 import { adminActionOf, serveAdmin } from './admin/routes.js';
@@ -43,7 +44,6 @@ import { isStsRequest, serveSts, stsErrorReply } from './operations/sts.js';
 import { plainRequest } from './plain-request.js';
 import { isCurrent, isPublicIfCurrent } from './public-version.js';
 import { type Found, RecentLookups, recentNameOf } from './recent-lookups.js';
-import { onBehalfOf } from './requester.js';
 import { type Route, routeOf } from './routes.js';
 import { accessLogLine, recordOf, type Trace } from './telemetry.js';
 

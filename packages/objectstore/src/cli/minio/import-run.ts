@@ -1,6 +1,6 @@
 /** One import from MinIO, with all that it prints. */
 import { CliError } from 'kontiki/cli';
-import type { ClusterClient } from '../../client/cluster-client.js';
+import type { Cluster } from '../../client/cluster-client.js';
 import { checkSpace, Importer, type ImportOptions } from '../../minio/importer.js';
 import { type Inventory, type InventoryOptions, takeInventory } from '../../minio/inventory.js';
 import type { Remark } from '../../minio/report.js';
@@ -74,7 +74,7 @@ export class ImportRun implements Disposable {
 
   /** `checkpoint` may throw to keep the import from going on with what was left out so far. */
   async bring(
-    cluster: ClusterClient,
+    cluster: Cluster,
     inventory: Inventory,
     options: Omit<ImportOptions, 'report'>,
     checkpoint: () => void = () => undefined,
@@ -110,7 +110,7 @@ export class ImportRun implements Disposable {
 
   /** Throws unless the store has all objects of the drives, or has superseded them. */
   async verify(
-    cluster: ClusterClient,
+    cluster: Cluster,
     drives: readonly string[],
     options: Pick<VerifyOptions, 'signal' | 'only' | 'isRepair' | 'restore'>,
   ): Promise<void> {

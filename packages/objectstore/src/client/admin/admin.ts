@@ -20,7 +20,7 @@ import {
 import { CURRENT } from '../../rpc/api/om-api.js';
 import type { WaitingEvent, WebhookStatus } from '../../rpc/api/protection-api.js';
 import type { StorageStatus } from '../../rpc/api/scm-api.js';
-import type { LeaderClient } from '../../rpc/control/leader-client.js';
+import type { ServiceClient } from '../../rpc/control/service.js';
 import { allAccessKeys, generateCredentials } from '../access/access-keys.js';
 import { applyDeclarations } from '../access/apply-declarations.js';
 import { type Declarations, named } from '../access/declarations.js';
@@ -38,7 +38,7 @@ import {
   omittedLimits,
   warnOfNewUser,
 } from '../access/replaced-keys.js';
-import type { ClusterClient } from '../cluster-client.js';
+import type { Cluster } from '../cluster-client.js';
 import { type FsckOptions, type FsckReport, fsck } from '../fsck/fsck.js';
 import { type RepairOptions, type RepairReport, repair } from '../fsck/repair.js';
 import { requireCurrentOm } from '../keys/protection.js';
@@ -91,16 +91,16 @@ const FSCK_OPTIONS = { verify: flag, onProgress: callback, signal };
 export class ClusterAdmin {
   /** Keeps a copy of the store at another site, or follows one. */
   readonly site: SiteCopy;
-  readonly #cluster: ClusterClient;
+  readonly #cluster: Cluster;
 
   /** @internal */
-  constructor(cluster: ClusterClient) {
+  constructor(cluster: Cluster) {
     this.#cluster = cluster;
     this.site = new SiteCopy(cluster);
   }
 
   /** For the commands that work below this interface. @internal */
-  get cluster(): ClusterClient {
+  get cluster(): Cluster {
     return this.#cluster;
   }
 
@@ -462,7 +462,7 @@ export class ClusterAdmin {
     const [{ id: nodeId }, storage] = await this.#findWithStatus(node);
     const datanode = storage.nodes.find(({ id }) => id === nodeId);
     // Nothing changes unless every step is allowed. Release 0.1.0 cannot say so in advance.
-    for (const group of [om, scm] as LeaderClient<GroupApi>[]) {
+    for (const group of [om, scm] as ServiceClient<GroupApi>[]) {
       await group.call('checkRemoval', { nodeId }).catch((error) => {
         if (!isStoreError(error, 'NotSupported')) throw error;
       });

@@ -4,7 +4,7 @@ import { type AuditQuery, DEFAULT_AUDIT_LIMIT, newestFirst } from '../../model/a
 import { isStoreError, messageOf } from '../../model/errors.js';
 import type { NodeAudit } from '../../rpc/api/audit-api.js';
 import { describeNode } from '../../rpc/api/node-api.js';
-import type { ClusterClient } from '../cluster-client.js';
+import type { Cluster } from '../cluster-client.js';
 
 /** The options of `searchAudit`. */
 export interface AuditSearchOptions extends AuditQuery {
@@ -33,7 +33,7 @@ const LIST_TIMEOUT_MS = 5000;
 const SEARCH_TIMEOUT_MS = 15_000;
 
 export async function searchAudit(
-  { om, scm, connections, clusterId }: ClusterClient,
+  { om, scm, connections, clusterId }: Cluster,
   { nodes = [], signal, ...query }: AuditSearchOptions,
 ): Promise<AuditReport> {
   const gaps: string[] = [];

@@ -4,7 +4,7 @@ import type { CopyPage } from '../../db/copy.js';
 import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import type { GroupApi } from '../../rpc/api/group-api.js';
 import { type BackupKind, describeNode } from '../../rpc/api/node-api.js';
-import type { LeaderClient } from '../../rpc/control/leader-client.js';
+import type { ServiceClient } from '../../rpc/control/service.js';
 import { keyGenerationOf } from '../status/backup-findings.js';
 import type { StatusSource } from '../status/status.js';
 import { orderBackup } from './backup-order.js';
@@ -77,7 +77,7 @@ export async function metadataHeader(
 
 /** It has then applied every write that was acknowledged before. */
 export async function leaderOf(
-  group: LeaderClient<GroupApi>,
+  group: ServiceClient<GroupApi>,
   signal: AbortSignal | undefined,
 ): Promise<string> {
   const { members, leaderId } = await group.call('getMembers', { isFresh: true }, { signal });

@@ -5,7 +5,7 @@ import type { NodeRef } from '../../model/blocks.js';
 import { isStoreError, StoreError } from '../../model/errors.js';
 import type { GroupApi, GroupMembers } from '../../rpc/api/group-api.js';
 import type { Connections } from '../../rpc/control/connections.js';
-import type { LeaderClient } from '../../rpc/control/leader-client.js';
+import type { ServiceClient } from '../../rpc/control/service.js';
 import type { NodeRecord } from './node-record.js';
 import { FULL_SIZE, type SetUpContext, untilAvailable } from './set-up.js';
 
@@ -36,7 +36,7 @@ export async function ensureMembership(
   service: ServiceName,
   { id, address, isSetUp, startedRoles, moves = {} }: NodeRecord,
 ): Promise<'member' | 'removed' | 'not-needed'> {
-  const group: LeaderClient<GroupApi> = context.client[service];
+  const group: ServiceClient<GroupApi> = context.client[service];
   const node = { id, address };
   const ask = (): Promise<GroupMembers> =>
     untilAvailable(context, (call) => group.call('getMembers', { isFresh: true }, call));

@@ -2,13 +2,12 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { nodeRuntime } from 'kontiki';
-import { StoreError } from '../../../model/errors.js';
+import { ARN, keyPolicy } from '../../../model/access/policies.test-support.js';
 import { S3_VOLUME } from '../../../model/namespace.js';
-import { GROUP_LEVEL, type OmClient } from '../../../rpc/api/om-api.js';
-import type { ControlRequest } from '../../../rpc/control/control-protocol.js';
-import { LeaderClient } from '../../../rpc/control/leader-client.js';
+import { GROUP_LEVEL } from '../../../rpc/api/om-api.js';
+import { noLeader, retrying } from '../../../rpc/control/stall.test-support.js';
 import { CommitGroups } from '../../commit-groups.js';
-import { digest, texts } from '../http-client.test-support.js';
+import { digest, HttpClient, texts } from '../http-client.test-support.js';
 import { eventually, type TestStore, x } from '../store.test-support.js';
 
 interface Write {
@@ -21,29 +20,18 @@ interface Write {
   readonly level?: number;
 }
 
-const noLeader = (): StoreError => new StoreError('Unavailable', 'there is no leader');
-
 export function describeDepartures(store: TestStore): void {
   const { alice } = store;
 
-  /** A client that retries as in a cluster. `attempt` decides whether a call reaches the OM. */
-  function omThrough(attempt: (method: string, pass: () => Promise<unknown>) => Promise<unknown>) {
-    const send = (_address: string, { method, args, requestId }: ControlRequest) =>
-      attempt(method, () => store.om.call(method as 'lookup', args as never, { requestId }));
-    return new LeaderClient({
-      service: 'om',
-      clusterId: 'cluster',
-      members: ['127.0.0.1:1'],
-      connections: { send, localAddress: undefined },
-      runtime: nodeRuntime(),
-    }) as OmClient;
-  }
-
   /** Sends a request, disconnects during a stall, runs `later`, and then ends the stall. */
-  async function abandon(write: Write, later: () => Promise<unknown>): Promise<void> {
+  async function abandon(
+    write: Write,
+    later: () => Promise<unknown>,
+    sender = alice,
+  ): Promise<void> {
     const { stalled, line, body = '', headers = {}, level } = write;
     let [isStalled, hasWaited, hasEnded] = [true, false, false];
-    const om = omThrough(async (method, pass) => {
+    const om = retrying(store.om, async ({ method }, pass) => {
       if (isStalled && method === stalled) {
         hasWaited = true;
         throw noLeader();
@@ -53,7 +41,8 @@ export function describeDepartures(store: TestStore): void {
     });
     await using gateway = await store.gateway({ om, accessLog: () => (hasEnded = true) });
     const [method, target] = line.split(' ');
-    using wire = await gateway.client.begin(method!, target!, { body, headers });
+    const client = new HttpClient(gateway.port, sender.credentials);
+    using wire = await client.begin(method!, target!, { body, headers });
     wire.socket.write(body);
     await eventually('the request waits', () => hasWaited);
     wire.socket.destroy();
@@ -117,11 +106,21 @@ export function describeDepartures(store: TestStore): void {
       await alice.get(`${b}?tagging`);
     });
 
+    it('S3-64a: an abandoned call of the admin API leaves a later one alone', async () => {
+      const root = await store.createKey({ user: 'admin', isAdmin: true });
+      const line = 'PUT /minio/admin/v3/add-canned-policy?name=abandoned';
+      const policyOf = (Effect: string) =>
+        keyPolicy({ Effect, Action: 's3:GetObject', Resource: `${ARN}*` });
+      const write = { stalled: 'putPolicy', line, body: policyOf('Allow') };
+      await abandon(write, () => root.expect(200, line, { body: policyOf('Deny') }), root);
+      assert.match((await store.om.call('getPolicy', { name: 'abandoned' })).text, /Deny/);
+    });
+
     for (const lost of ['request', 'reply'] as const) {
       it(`O-38c: a group whose ${lost} is lost waits only for the clients that stay`, async () => {
         const b = await store.bucket();
         const leaver = { isGone: false };
-        const om = omThrough(async (_method, pass) => {
+        const om = retrying(store.om, async (_request, pass) => {
           if (leaver.isGone) return await pass();
           if (lost === 'reply') await pass();
           leaver.isGone = true;
