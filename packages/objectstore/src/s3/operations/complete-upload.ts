@@ -90,11 +90,24 @@ async function checkGaps(call: BucketCall, parts: Completion['parts']): Promise<
 }
 
 /**
+ * A client's retry may overlap its first request, which can complete the upload while this one
+ * reads the parts. Only the OM tells a completed upload from an unknown one.
+ */
+async function complete(call: BucketCall, args: Completion): Promise<Written> {
+  try {
+    return await verifyAndComplete(call, args);
+  } catch (error) {
+    if (call.upload === undefined || !isStoreError(error, 'NoSuchUpload')) throw error;
+    return await call.om.call('completeMultipartUpload', args);
+  }
+}
+
+/**
  * At Amazon, an upload that names no algorithm has a CRC64NVME of all its bytes. Few completions
  * ask for it, so it is calculated only then, by reading the parts. The second call names the parts
  * by their MD5 too, so it fails if one was replaced meanwhile.
  */
-async function complete(call: BucketCall, args: Completion): Promise<Written> {
+async function verifyAndComplete(call: BucketCall, args: Completion): Promise<Written> {
   const { om } = call;
   const { checksum: claimed, ...rest } = args;
   const algorithm = call.upload && (call.upload.checksumAlgorithm ?? claimed?.algorithm);

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { xxhash64 } from 'hash-wasm';
 import type { DataAccess } from '../../../client/data/data-access.js';
 import { StoreError } from '../../../model/errors.js';
-import { digest, texts } from '../http-client.test-support.js';
+import { retrying } from '../../../rpc/control/stall.test-support.js';
+import { digest, outcome, texts } from '../http-client.test-support.js';
 import { eventually, type TestStore, x } from '../store.test-support.js';
 import { crc32Of } from './bodies.test-support.js';
 
@@ -149,6 +151,44 @@ export function describeMultipart(store: TestStore): void {
         await alice.expect('400 InvalidRequest', `POST ${b}/k?uploads`, { headers });
       }
     });
+
+    for (const name of ['XXHASH64', 'CRC64NVME']) {
+      it(`two overlapping completions with ${name} both succeed`, async () => {
+        const b = await store.bucket();
+        const header = `x-amz-checksum-${name.toLowerCase()}`;
+        const xxHashOf = async (data: string | Buffer) => Buffer.from(await xxhash64(data), 'hex');
+        const ofPart = await xxHashOf('123456789');
+        const isXxHash = name === 'XXHASH64';
+        const value = isXxHash
+          ? `${(await xxHashOf(ofPart)).toString('base64')}-1`
+          : 'rosUhgp5mIg=';
+        /** Another request runs after this one has found the upload, and before it reads parts. */
+        async function overtaken(claimed: string, other: (upload: string) => Promise<unknown>) {
+          const upload = await start(
+            `${b}/k`,
+            isXxHash ? { 'x-amz-checksum-algorithm': name } : {},
+          );
+          const ofUpload = isXxHash ? { [header]: ofPart.toString('base64') } : {};
+          await alice.put(`${upload}&partNumber=1`, '123456789', ofUpload);
+          const om = retrying(store.om, async ({ method }, pass) => {
+            if (method === 'listParts') await other(upload);
+            return await pass();
+          });
+          await using gateway = await store.gateway({ om });
+          const reply = await gateway.client.send('POST', upload, claiming(claimed));
+          return [outcome(reply), ...texts(reply.text, `Checksum${name}`)];
+        }
+        const claiming = (claimed: string) => ({
+          ...completion(part(1, '123456789')),
+          headers: { [header]: claimed },
+        });
+        const complete = (upload: string) => alice.expect(200, `POST ${upload}`, claiming(value));
+        const abort = (upload: string) => alice.expect(204, `DELETE ${upload}`);
+        assert.deepEqual(await overtaken(value, complete), ['200', value]);
+        assert.deepEqual(await overtaken('AAAAAAAAAAA=', complete), ['400 BadDigest']);
+        assert.deepEqual(await overtaken(value, abort), ['404 NoSuchUpload']);
+      });
+    }
 
     it('S3-52: sends spaces during a slow copy, and then the result or an error', async () => {
       const b = await store.bucket();
