@@ -93,6 +93,14 @@ export type CallerKey = EffectiveKey & {
   readonly sessionPolicy?: string | undefined;
 };
 
+/** The use of an earlier lookup by one request (spec: O-36). */
+export interface Recalled {
+  /** The revision of the buckets that the lookup has found. */
+  readonly revision: number | undefined;
+  /** Until the commit is sent, the request has had no effect. */
+  hasSentCommit: boolean;
+}
+
 /** An authenticated or anonymous request. */
 export interface Call {
   readonly services: Services;
@@ -112,8 +120,8 @@ export interface Call {
   client(): Client;
   /** That of the OM's rules. */
   readonly level: number;
-  /** Set if the access key and the bucket are from an earlier lookup: its revision. */
-  readonly ifRevision?: number | undefined;
+  /** Set if the access key and the bucket are from an earlier lookup. */
+  readonly recalled?: Recalled | undefined;
   /** Set if the request may be judged twice. It keeps the body for the second time. */
   readonly keptBody?: WholeBody | undefined;
   /** The upload that the request names, if its route asks for it. */

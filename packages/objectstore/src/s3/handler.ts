@@ -22,6 +22,7 @@ import {
   type Call,
   checkExpectedOwner,
   noSuchBucket,
+  type Recalled,
   type Services,
 } from './call.js';
 import { compact } from './compact.js';
@@ -183,14 +184,14 @@ export class Handler {
     if (found === undefined) return false;
     const { exchange } = trace;
     const headerCount = exchange.commonHeaders.length;
+    const recalled = { revision: found.revision, hasSentCommit: false };
     try {
-      await this.#perform(trace, routed, found, found.revision);
+      await this.#perform(trace, routed, found, recalled);
       return true;
     } catch (error) {
       this.#recent.forget(name);
-      // After any other failure, the commit may have taken effect.
-      const isRefusal = toS3Error(error).status < 500 && exchange.status === 0;
-      if (!isRefusal || exchange.isGone) throw error;
+      const mayHaveCommitted = recalled.hasSentCommit && toS3Error(error).status >= 500;
+      if (mayHaveCommitted || exchange.status !== 0 || exchange.isGone) throw error;
       exchange.commonHeaders.length = headerCount;
       trace.caller = undefined;
       return false;
@@ -198,7 +199,7 @@ export class Handler {
   }
 
   /** Authenticates and authorizes a request by what a lookup has found, and answers it. */
-  async #perform(trace: Trace, routed: Routed, found: Found, ifRevision?: number): Promise<void> {
+  async #perform(trace: Trace, routed: Routed, found: Found, recalled?: Recalled): Promise<void> {
     const { services } = this.#options;
     const { exchange, notes } = trace;
     const { request, route, credentials, session, client, keptBody, arrivedMs } = routed;
@@ -228,7 +229,7 @@ export class Handler {
       verifier,
       client,
       level,
-      ifRevision,
+      recalled,
       keptBody,
       bucket,
       object,

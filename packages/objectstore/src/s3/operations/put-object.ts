@@ -86,11 +86,13 @@ export async function writeObject(
   const { key, attributes, encryption } = object;
   const algorithm = payload.algorithm ?? requestedAlgorithm(headers);
   const { commits, inlineOffers } = call.services;
-  const confirmed = compact({ ifRevision: call.ifRevision });
+  const { recalled } = call;
+  const confirmed = compact({ ifRevision: recalled?.revision });
   const offers = isTiny(call, payload) ? inlineOffers : undefined;
   const options = { algorithm, encryption, partNumber: 0, offers };
   const written = await store(call, payload, options, (stored) => {
     const args = Object.assign(argumentsOf(call, object), stored, more, confirmed);
+    if (recalled) recalled.hasSentCommit = true;
     return commits.commit(args, call.level, call.exchange);
   });
   const reply = writtenHeaders(call.bucket, key, written, attributes);

@@ -3,10 +3,12 @@ import { randomBytes } from 'node:crypto';
 import { after, test } from 'node:test';
 import { nodeRuntime } from 'kontiki';
 import { createSession } from '../../client/access/sessions.js';
+import type { DataAccess } from '../../client/data/data-access.js';
+import { StoreError } from '../../model/errors.js';
 import { inlineOf } from '../../model/inline.js';
 import { S3_VOLUME } from '../../model/namespace.js';
 import { CURRENT, type OmClient, type WrittenData } from '../../rpc/api/om-api.js';
-import { digest, HttpClient, outcome } from './http-client.test-support.js';
+import { digest, HttpClient, outcome, texts } from './http-client.test-support.js';
 import { eventually, startTestStore, type TestStore, versioning } from './store.test-support.js';
 
 /** Its OM moves nothing unless a reader needs a block. */
@@ -145,6 +147,44 @@ for (const bytes of [1, 20_000, 1024 * 1024]) {
     assert.deepEqual(await bytesAt(`${bucket}/c`), body);
   });
 }
+
+test('a PUT does not fail for a policy that its bucket no longer has (O-36a)', async () => {
+  const [bucket, body] = [await store.bucket(), randomBytes(20_000)];
+  let hasSpace = true;
+  const data: DataAccess = {
+    ...store.data,
+    write: (source, options) =>
+      hasSpace || options?.redundancy === undefined
+        ? store.data.write(source, options)
+        : Promise.reject(new StoreError('ClusterFull', 'too few disks have space')),
+  };
+  await using gateway = await store.gateway({ data });
+  await store.client.updateBucket(bucket.slice(1), { set: { redundancy: 'replicas' } });
+  await gateway.client.put(`${bucket}/a`, body);
+  hasSpace = false;
+  await store.client.updateBucket(bucket.slice(1), { unset: ['redundancy'] });
+  await gateway.client.put(`${bucket}/b`, body);
+  assert.deepEqual(await bytesAt(`${bucket}/b`), body);
+});
+
+test('a PUT whose commit may have taken effect does not begin again (O-36a)', async () => {
+  const bucket = await store.bucket();
+  await store.alice.put(`${bucket}?versioning`, versioning('Enabled'));
+  let losesReply = false;
+  const om = {
+    async call(method, args, options) {
+      const result = await store.om.call(method, args, options);
+      if (losesReply && method === 'commitKeys') throw new StoreError('Unavailable', 'no reply');
+      return result;
+    },
+  } as OmClient;
+  await using gateway = await store.gateway({ om });
+  await gateway.client.put(`${bucket}/a`, 'first');
+  losesReply = true;
+  const body = randomBytes(20_000);
+  await gateway.client.expect('503 ServiceUnavailable', `PUT ${bucket}/b`, { body });
+  assert.deepEqual(texts((await store.alice.get(`${bucket}?versions`)).text, 'Key'), ['a', 'b']);
+});
 
 /** Sends a PUT whose body takes 20 minutes, and whose bucket has changed since the last PUT. */
 async function putSlowlyAgain(bucket: string, credentials = store.credentials): Promise<string> {
