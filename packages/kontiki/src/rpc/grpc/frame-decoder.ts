@@ -33,6 +33,8 @@ export class FrameDecoder {
   pool: MessagePool | undefined;
   /** If set, it allocates the messages of more than 64 KiB that are not lent. */
   stock: BufferStock | undefined;
+  /** False leaves the next message unread. */
+  mayRead: ((length: number) => unknown) | undefined;
   readonly #maxMessageBytes: number;
   readonly #hasCapacity: (byteCount: number) => boolean;
   readonly #isEncodingUnsupported: boolean;
@@ -147,7 +149,7 @@ export class FrameDecoder {
     const length = lengthAt(chunk, start + 1);
     const end = bodyStart + length;
     const limit = Math.min(SLAB_MESSAGE_BYTES, this.#maxMessageBytes);
-    if (length > limit || end > chunk.length) return undefined;
+    if (length > limit || end > chunk.length || this.mayRead?.(length) === false) return undefined;
     if (end > this.#copiedTo) this.#copySmall(chunk, start, end);
     const message = new Uint8Array(this.#copy, bodyStart + this.#copyShift, length);
     this.#offset = end;
@@ -213,7 +215,7 @@ export class FrameDecoder {
 
   #readBody(): Uint8Array | undefined {
     if (this.#body === undefined) {
-      if (!this.#hasEnoughToAllocate()) return undefined;
+      if (this.mayRead?.(this.#length) === false || !this.#hasEnoughToAllocate()) return undefined;
       if (this.#length > PROMPT_BYTES && !this.#hasCapacity(this.#length)) return undefined;
       this.#body = this.#bufferFor(this.#length);
       this.#bodyBytes = 0;

@@ -3,6 +3,7 @@ import type { BufferStock } from '../buffer-stock.js';
 import type { MessagePool } from '../message-pool.js';
 import type { RpcStatus } from '../transport.js';
 import { FrameDecoder } from './frame-decoder.js';
+import type { Http2Stream } from './http2/stream.js';
 import type { ConnectionMemory, InboundStream, StreamMemory } from './inbound-memory.js';
 
 export interface FrameReaderOptions {
@@ -13,15 +14,13 @@ export interface FrameReaderOptions {
   readonly isEncodingUnsupported?: boolean;
   /** Accounts for the buffered bytes; undefined disables the accounting. */
   readonly memory?: ConnectionMemory;
+  readonly mayRead?: MayRead | undefined;
   /** Allocates the large messages that are not lent. */
   readonly stock?: BufferStock | undefined;
 }
 
-/** The flow control of the stream that is read. */
-export interface FlowControl {
-  pause(): void;
-  resume(): void;
-}
+/** A message that is read `ahead` takes no inbound memory. Pause before returning false. */
+export type MayRead = (length: number) => boolean | 'ahead';
 
 export interface FrameReaderHandler {
   onMessage(message: Uint8Array): void;
@@ -36,7 +35,7 @@ export interface FrameReaderHandler {
  * control stops the peer. What still arrives waits in the decoder.
  */
 export class FrameReader implements InboundStream {
-  readonly #source: FlowControl;
+  readonly #source: Http2Stream;
   readonly #decoder: FrameDecoder;
   readonly #timers: Timers;
   readonly #handler: FrameReaderHandler;
@@ -48,7 +47,7 @@ export class FrameReader implements InboundStream {
   /** Bytes of delivered messages that the consumer still holds. */
   #keptBytes = 0;
 
-  constructor(source: FlowControl, options: FrameReaderOptions, handler: FrameReaderHandler) {
+  constructor(source: Http2Stream, options: FrameReaderOptions, handler: FrameReaderHandler) {
     this.#source = source;
     this.#timers = options.timers;
     this.#handler = handler;
@@ -56,10 +55,11 @@ export class FrameReader implements InboundStream {
     this.#memory = options.memory?.open(this);
     this.#decoder = new FrameDecoder(
       options.maxMessageBytes,
-      (byteCount) => this.#memory?.reserve(byteCount) ?? true,
+      (length) => options.mayRead?.(length) === 'ahead' || this.#memory?.reserve(length) !== false,
       options.isEncodingUnsupported,
     );
     this.#decoder.stock = options.stock;
+    this.#decoder.mayRead = options.mayRead;
     if (options.isPaused) source.pause();
   }
 
@@ -162,7 +162,7 @@ export class FrameReader implements InboundStream {
         this.#handler.onReadFailure(this.#decoder.failure);
       } else {
         // A message that waits for memory may have arrived completely.
-        if (this.#ended && this.#memory?.isWaiting !== true) {
+        if (this.#ended && !this.#paused && this.#memory?.isWaiting !== true) {
           this.#stopped = true;
           this.#handler.onReadEnd(this.#decoder.isPartial);
         }
@@ -172,6 +172,9 @@ export class FrameReader implements InboundStream {
   }
 
   #count(): void {
-    this.#memory?.hold(this.#decoder.heldBytes, this.#keptBytes);
+    const { heldBytes, mayRead } = this.#decoder;
+    // An I/O thread grows windows sooner than the main thread, within their own budget.
+    const grownBytes = mayRead ? this.#source.grownBytes : 0;
+    this.#memory?.hold(Math.max(0, heldBytes - grownBytes), this.#keptBytes);
   }
 }

@@ -161,11 +161,6 @@ export class ConnectionMemory {
     return this.#waiting.size > 0;
   }
 
-  /** True if no further large message would get memory now. */
-  get isScarce(): boolean {
-    return this.#largeBytes > this.#limitBytes / 2 || !this.#server.hasCapacityFor(0);
-  }
-
   open(stream: InboundStream): StreamMemory {
     return new StreamMemory(this, stream);
   }

@@ -8,9 +8,10 @@ import {
   type PeerIdentity,
   type RpcStatus,
   StatusCode,
+  type StreamListener,
   type TransportLimits,
 } from '../transport.js';
-import { FrameReader } from './frame-reader.js';
+import { FrameReader, type MayRead } from './frame-reader.js';
 import { FrameWriter, type WriteListener } from './frame-writer.js';
 import type { BulkMeter } from './http2/bulk-meter.js';
 import { ErrorCode } from './http2/frames.js';
@@ -37,14 +38,7 @@ export interface ExchangeContext {
   readonly timeoutMs: number | undefined;
 }
 
-export interface ExchangeListener {
-  onMessage(message: Uint8Array): void;
-  onHalfClose(): void;
-  /** The peer, the deadline or a failure ended the exchange. Never called after `end`. */
-  onEnd(status: RpcStatus): void;
-  onDrain(): void;
-  onMoveRequested(): void;
-}
+type ExchangeListener = StreamListener & WriteListener & { mayRead?: MayRead };
 
 const ACCEPTED_ENCODINGS = { 'grpc-accept-encoding': 'identity' } as const;
 
@@ -76,7 +70,7 @@ export class ServerExchange implements OutboundStream {
     const { timers } = context.runtime;
     this.#writer = new FrameWriter({
       sendBufferBytes: context.limits.sendBufferBytes,
-      onDrain: () => this.#guard((listener) => listener.onDrain()),
+      onDrain: () => this.#guard((listener) => listener.onDrain?.()),
       onWritten: (byteCount) => {
         this.#count();
         this.#writeListener?.onWritten?.(byteCount);
@@ -87,7 +81,7 @@ export class ServerExchange implements OutboundStream {
     http2.listener = {
       onData: (chunk) => this.#reader?.push(chunk),
       onRemoteEnd: () => this.#reader?.end(),
-      onMoveRequested: () => this.#guard((listener) => listener.onMoveRequested()),
+      onMoveRequested: () => this.#guard((listener) => listener.onMoveRequested?.()),
       onClose: (code) => this.#onClose(code),
     };
     if (context.timeoutMs !== undefined) {
@@ -104,8 +98,8 @@ export class ServerExchange implements OutboundStream {
   }
 
   /** Starts to read and write. */
-  start(listener: ExchangeListener, paused: boolean, writeListener?: WriteListener): void {
-    this.#writeListener = writeListener;
+  start(listener: ExchangeListener, paused: boolean): void {
+    this.#writeListener = listener;
     if (this.#ended) return;
     const { limits, runtime, memory, isEncodingUnsupported } = this.context;
     this.#listener = listener;
@@ -117,6 +111,7 @@ export class ServerExchange implements OutboundStream {
         isPaused: paused,
         isEncodingUnsupported,
         memory,
+        mayRead: listener.mayRead?.bind(listener),
         stock: this.context.pool.stock,
       },
       {
@@ -205,7 +200,7 @@ export class ServerExchange implements OutboundStream {
     if (truncated) {
       this.#failLocally(localStatus(StatusCode.INTERNAL, 'peer half-closed inside a message'));
     } else {
-      this.#guard((listener) => listener.onHalfClose());
+      this.#guard((listener) => listener.onHalfClose?.());
     }
   }
 

@@ -8,7 +8,6 @@ import {
   type StreamHandler,
   type StreamListener,
 } from '../transport.js';
-import type { WriteListener } from './frame-writer.js';
 import type { ServerExchange } from './server-exchange.js';
 import { localStatus } from './status.js';
 
@@ -52,11 +51,6 @@ export class GrpcServerStream implements ServerStream {
     this.#exchange.resume();
   }
 
-  /** See `ConnectionMemory.isScarce`. @internal */
-  get isMemoryScarce(): boolean {
-    return this.#exchange.context.memory.isScarce;
-  }
-
   keep(byteCount: number): void {
     this.#exchange.keep(byteCount);
   }
@@ -73,7 +67,7 @@ export class GrpcServerStream implements ServerStream {
 /** Passes the stream of `exchange` to `handler`. */
 export function serveStream(exchange: ServerExchange, handler: StreamHandler): void {
   const stream = new GrpcServerStream(exchange);
-  let listener: StreamListener & WriteListener;
+  let listener: StreamListener;
   try {
     listener = handler(stream);
   } catch (error) {
@@ -82,15 +76,5 @@ export function serveStream(exchange: ServerExchange, handler: StreamHandler): v
     exchange.end(localStatus(StatusCode.UNKNOWN, 'Application error processing RPC'));
     return;
   }
-  exchange.start(
-    {
-      onMessage: (message) => listener.onMessage(message),
-      onHalfClose: () => listener.onHalfClose?.(),
-      onEnd: (status) => listener.onEnd(status),
-      onDrain: () => listener.onDrain?.(),
-      onMoveRequested: () => listener.onMoveRequested?.(),
-    },
-    stream.isPaused,
-    listener,
-  );
+  exchange.start(listener, stream.isPaused);
 }

@@ -19,6 +19,7 @@ export class Outbox<R> {
   readonly #beforeFlush: (() => void) | undefined;
   #records: R[] = [];
   #messages: OutgoingMessage[][] = [];
+  readonly #tallies = new Map<number, [number, number, number]>();
   #batchNumber = 0;
   #isScheduled = false;
 
@@ -52,6 +53,16 @@ export class Outbox<R> {
     this.#records.push(record);
   }
 
+  /** Lazily adds to a stream's one record of bytes in this batch, and flushes at `enoughBytes`. */
+  tally(record: R & [number, number, number], enoughBytes: number): void {
+    const first = this.#tallies.get(record[1]);
+    if (first === undefined) {
+      this.#tallies.set(record[1], record);
+      this.addLazily(record);
+    } else first[2] += record[2];
+    if ((first ?? record)[2] >= enoughBytes) this.scheduleFlush();
+  }
+
   /** Sends a batch at the end of this tick. */
   scheduleFlush(): void {
     if (this.#isScheduled) return;
@@ -71,6 +82,7 @@ export class Outbox<R> {
     const records = this.#records;
     this.#records = [];
     this.#messages = [];
+    this.#tallies.clear();
     this.#batchNumber++;
     this.#port.postMessage([records, writer.packets], writer.packets);
   }

@@ -69,6 +69,8 @@ export const ToThread = {
   REQUEST_MOVE: 29,
   /** A server stops accepting, asks all peers to connect again, and closes when they have left. */
   RETIRE_SERVER: 30,
+  /** The consumer is ready for the next message. */
+  READY: 31,
   /** Messages for the data stream sockets of one transport. */
   DATA_STREAMS: 32,
   /** A data stream transport has no sockets in the thread any more. */
@@ -104,6 +106,8 @@ export const FromThread = {
   LOAD: 19,
   /** Messages from the data stream sockets of one transport. */
   DATA_STREAMS: 20,
+  /** A message waits for READY. */
+  ASKED: 21,
 } as const;
 
 /** Bytes that are copied into the batch or are in shared memory already, or a slab. */
@@ -142,7 +146,7 @@ export type ToThreadRecord =
   | readonly [op: To['MESSAGES'], stream: number, sizes: readonly number[]]
   | readonly [op: To['LARGE'], stream: number, parts: readonly LargePart[]]
   | readonly [op: To['CONSUMED'], stream: number, byteCount: number]
-  | readonly [op: To['HALF_CLOSE'], stream: number]
+  | readonly [op: To['HALF_CLOSE' | 'READY'], stream: number]
   | readonly [op: To['CANCEL'], stream: number]
   | readonly [op: To['END'], stream: number, status: PackedStatus]
   | readonly [op: To['OPEN'], stream: number, channel: number, path: string, options: StreamOptions]
@@ -183,7 +187,7 @@ type From = typeof FromThread;
 export type FromThreadRecord =
   | readonly [op: From['MESSAGES'], stream: number, sizes: readonly number[]]
   | readonly [op: From['WRITTEN'], stream: number, byteCount: number]
-  | readonly [op: From['HALF_CLOSED'], stream: number]
+  | readonly [op: From['HALF_CLOSED' | 'ASKED'], stream: number]
   | readonly [op: From['ENDED'], stream: number, status: PackedStatus]
   | readonly [op: From['ACCEPTED'], stream: number, server: number, what: AcceptedStream]
   | readonly [op: From['SLABS_FREE'], slabs: readonly number[]]

@@ -281,6 +281,7 @@ export class ThreadLink implements Guarded {
         case FromThread.MESSAGES:
         case FromThread.WRITTEN:
         case FromThread.HALF_CLOSED:
+        case FromThread.ASKED:
         case FromThread.MOVE_REQUESTED:
         case FromThread.ENDED:
           this.#toStream(record, messages);

@@ -25,8 +25,8 @@ import {
 } from './protocol.js';
 import { PACKED_BYTES, type ThreadEnd, type ThreadLink } from './thread-link.js';
 
-/** An item queued while the stream is paused: a message, or the event that follows the last one. */
-type Held = Uint8Array | 'half-close' | RpcStatus;
+/** An item queued while the stream is paused: a message, or an event that follows messages. */
+type Held = Uint8Array | 'asked' | 'half-close' | RpcStatus;
 
 /**
  * The main thread's half of a stream whose socket is in an event-loop thread. Both directions are
@@ -44,7 +44,6 @@ export abstract class ThreadStream implements RpcStream, ThreadEnd {
   #isFull = false;
   #isPaused = false;
   #held: Held[] = [];
-  #takenBytes = 0;
 
   constructor(link: ThreadLink, limits: TransportLimits, timers: Timers, id?: number) {
     this.link = link;
@@ -101,6 +100,9 @@ export abstract class ThreadStream implements RpcStream, ThreadEnd {
         break;
       case FromThread.WRITTEN:
         this.#onWritten(record[2]);
+        break;
+      case FromThread.ASKED:
+        this.#take('asked');
         break;
       case FromThread.HALF_CLOSED:
         this.#take('half-close');
@@ -215,17 +217,12 @@ export abstract class ThreadStream implements RpcStream, ThreadEnd {
   #deliver(item: Held): void {
     if (item instanceof Uint8Array) {
       this.#guard((listener) => listener.onMessage(item));
-      this.#count(creditOf(item.length));
+      if (this.isOver) return;
+      const enoughBytes = creditWindowBytes(this.#limits) / 4;
+      this.link.outbox.tally([ToThread.CONSUMED, this.#id, creditOf(item.length)], enoughBytes);
     } else if (item === 'half-close') this.#guard((listener) => listener.onHalfClose?.());
+    else if (item === 'asked') this.link.outbox.add([ToThread.READY, this.#id]);
     else this.finish(item);
-  }
-
-  /** Reports consumed bytes to the thread, in batches. */
-  #count(byteCount: number): void {
-    this.#takenBytes += byteCount;
-    if (this.isOver || this.#takenBytes < creditWindowBytes(this.#limits) / 4) return;
-    this.link.outbox.add([ToThread.CONSUMED, this.#id, this.#takenBytes]);
-    this.#takenBytes = 0;
   }
 
   #guard(callback: (listener: StreamListener) => void): void {

@@ -83,6 +83,10 @@ export class Http2Stream implements Sender {
     return this.#isClosed;
   }
 
+  get grownBytes(): number {
+    return this.#windowBytes - this.#owner.window.initialBytes;
+  }
+
   get sendableBytes(): number {
     return Math.max(0, Math.min(this.source?.readyBytes ?? 0, this.#sendWindowBytes));
   }
@@ -208,8 +212,7 @@ export class Http2Stream implements Sender {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#sendWindowBytes = 0;
-    const { window } = this.#owner;
-    window.budget?.giveBack(this.#windowBytes - window.initialBytes);
+    this.#owner.window.budget?.giveBack(this.grownBytes);
     this.#owner.remove(this, () => {
       const { listener } = this;
       // The output may keep a closed stream in its queue for a while.

@@ -15,7 +15,7 @@ const limits = { ...TEST_LIMITS, maxInboundMessageBytes: 256 * KIB };
 
 /** Sends each message on a new stream, beside one stream that lasts until it is asked to move. */
 function startSender(channel: RpcChannel) {
-  const sender = { moves: 0, failures: [] as string[] };
+  const sender = { moves: 0, pending: 0, failures: [] as string[] };
   const onEnd = ({ code, message }: RpcStatus) => void (code && sender.failures.push(message));
   const openLasting = (): void => {
     const stream = channel.openStream('/a.B/sink', {
@@ -29,7 +29,14 @@ function startSender(channel: RpcChannel) {
   };
   openLasting();
   const send = (): void => {
-    const stream = channel.openStream('/a.B/sink', { onMessage() {}, onEnd });
+    sender.pending++;
+    const stream = channel.openStream('/a.B/sink', {
+      onMessage() {},
+      onEnd: (status) => {
+        sender.pending--;
+        onEnd(status);
+      },
+    });
     stream.send(new Uint8Array(64 * KIB));
     stream.halfClose();
   };
@@ -170,6 +177,25 @@ async function roundTrip(channel: RpcChannel): Promise<void> {
 }
 
 describe('the memory limit of a port', { skip }, () => {
+  it('lets a thread read ahead again after messages were consumed or dropped', async () => {
+    // The thread may read 192 KiB ahead, and 128 KiB for one stream, whose window is 64 KiB.
+    await using run = await start({ inboundMemoryBytes: 8 * KIB * KIB });
+    await run.moveToThreads();
+    // Without checks of the pool the sender rests, whose messages are read ahead too.
+    run.machine.checkMs = 1e9;
+    await run.checks(1);
+    await eventually('no other messages', () => run.senders.every(({ pending }) => pending === 0));
+    const channel = run.channel();
+    for (let round = 0; round < 20; round++) {
+      open(channel, '/a.B/hold').stream.send(new Uint8Array(30 * KIB));
+      await roundTrip(channel);
+      const { stream } = open(channel, '/a.B/paused');
+      for (let count = 0; count < 8; count++) stream.send(new Uint8Array(16 * KIB));
+      await eventually('more than a window', () => stream.bufferedBytes === 0);
+      stream.cancel();
+    }
+  });
+
   for (const where of ['the main thread', 'a thread'] as const) {
     /** The share of one of 15 threads is 1 MiB. */
     const startWith8MiB = async (options: Partial<ServerOptions> = {}) => {
@@ -223,6 +249,67 @@ describe('the memory limit of a port', { skip }, () => {
         for (const stream of run.accepted.splice(0)) stream.resume();
         const statuses = await Promise.all(senders.map(({ listener }) => listener.ended()));
         assert.deepEqual(statuses.filter(({ code }) => code !== 0).slice(0, 1), []);
+      }
+    });
+
+    /** A connection may use 8 MiB, or 128 windows. Only a thread's windows grow at once. */
+    const startPausing = async () => {
+      const growsWindow = where === 'a thread';
+      const run = await startWith8MiB({
+        inboundMemoryBytes: 16 * KIB * KIB,
+        limits: { ...limits, growsWindow, maxInboundMessageBytes: 4 * KIB * KIB },
+      });
+      const shared = run.channel();
+      /** Sends messages of these sizes on each of `count` paused streams. */
+      const pause = async (count: number, sizes: readonly number[]) => {
+        const senders = Array.from({ length: count }, () => open(shared, '/a.B/paused'));
+        await eventually('all streams', () => run.accepted.length === count);
+        for (const { stream } of senders) {
+          for (const size of sizes) stream.send(new Uint8Array(size));
+          stream.halfClose();
+        }
+        return senders;
+      };
+      /** Reads the paused streams one after another, and returns their failures. */
+      const read = async (senders: Awaited<ReturnType<typeof pause>>) => {
+        const statuses = [];
+        for (const { listener } of senders) {
+          run.accepted.shift()?.resume();
+          statuses.push(await listener.ended());
+        }
+        return statuses.filter(({ code }) => code !== 0);
+      };
+      return Object.assign(run, { shared, pause, read });
+    };
+
+    for (const [what, sizes] of [
+      ['small', new Array<number>(32).fill(16 * KIB)],
+      ['large', [200 * KIB, 200 * KIB]],
+      ['mixed', [0, 10, 400 * KIB, 10]],
+    ] as const) {
+      it(`lets ${where} pause streams of ${what} messages up to that limit`, async () => {
+        await using run = await startPausing();
+        for (let round = 0; round < 2; round++) {
+          const senders = await run.pause(110, sizes);
+          // The streams take turns, so the paused ones fill their windows during these calls.
+          for (let count = 0; count < 4; count++) {
+            const { status } = await call(run.shared, '/a.B/drop', new Uint8Array(300 * KIB));
+            assert.equal(status.code, 0, status.message);
+          }
+          assert.deepEqual((await run.read(senders)).slice(0, 1), []);
+        }
+      });
+    }
+
+    it(`makes ${where} refuse paused streams far beyond that limit`, async () => {
+      await using run = await startPausing();
+      for (let round = 0; round < 2; round++) {
+        const senders = await run.pause(400, [24 * KIB, 24 * KIB]);
+        await eventually('all data', () => senders.every(({ stream }) => !stream.bufferedBytes));
+        await roundTrip(run.shared);
+        // 8 MiB hold 170 of these streams, and a thread may read 85 more ahead.
+        const { length } = await run.read(senders);
+        assert.ok(length >= 140, `${length} refused`);
       }
     });
 

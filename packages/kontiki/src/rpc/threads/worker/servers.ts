@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { toError } from '../../../common/errors.js';
 import type { GrpcServer } from '../../grpc/server.js';
+import { INBOUND_MEMORY_BYTES } from '../../grpc/server-connections.js';
 import { GrpcServerStream } from '../../grpc/server-stream.js';
 import type { ServerOptions, ServerStream, StreamListener } from '../../transport.js';
 import type { Outbox } from '../outbox.js';
@@ -13,11 +14,13 @@ import {
   type ToThreadRecord,
 } from '../protocol.js';
 import { copyListeningSocket } from './socket-copy.js';
+import type { AheadBudget } from './socket-stream.js';
 import type { SocketStreams } from './socket-streams.js';
 
 interface Server {
   readonly grpc: GrpcServer;
   readonly options: ServerOptions;
+  readonly ahead: AheadBudget;
   /** Never rejects. */
   opening?: Promise<void>;
   isRetiring?: boolean;
@@ -43,7 +46,8 @@ export class ThreadServers {
       case ToThread.SERVER: {
         const [, id, options] = record;
         const grpc = this.#create(id, options);
-        this.#servers.set(id, { grpc, options });
+        const limitBytes = (options.inboundMemoryBytes ?? INBOUND_MEMORY_BYTES) / 4;
+        this.#servers.set(id, { grpc, options, ahead: { limitBytes, usedBytes: 0 } });
         break;
       }
       case ToThread.METHODS:
@@ -95,7 +99,7 @@ export class ThreadServers {
     const server = this.#servers.get(id);
     if (server === undefined) return;
     const handler = (path: string) => (stream: ServerStream) =>
-      this.#accept(id, server.options, path, stream, areCalls);
+      this.#accept(id, server, path, stream, areCalls);
     server.grpc.addService({
       streams: Object.fromEntries(paths.map((path) => [path, handler(path)])),
     });
@@ -103,17 +107,15 @@ export class ThreadServers {
 
   #accept(
     server: number,
-    { limits, portMemoryBytes }: ServerOptions,
+    { options, ahead }: Server,
     path: string,
     stream: ServerStream,
     isCall: boolean,
   ): StreamListener {
-    const half = this.#streams.accept(limits);
-    const grpc = stream instanceof GrpcServerStream ? stream : undefined;
-    // A thread that follows the load must not fail the streams that the main thread would hold.
-    const followsLoad = portMemoryBytes !== undefined;
-    half.attachServer(stream, isCall, () => followsLoad && grpc?.isMemoryScarce === true);
-    const accepted = { path, peer: stream.peer, timeoutMs: grpc?.timeoutMs };
+    const half = this.#streams.accept(options.limits);
+    half.attachServer(stream, isCall ? undefined : ahead);
+    const timeoutMs = stream instanceof GrpcServerStream ? stream.timeoutMs : undefined;
+    const accepted = { path, peer: stream.peer, timeoutMs };
     this.#outbox.add([FromThread.ACCEPTED, half.id, server, accepted]);
     return half;
   }

@@ -24,8 +24,16 @@ interface LentSlabs {
   readonly endBytes: number;
 }
 
+/** The memory for the messages that a server's thread reads ahead. */
+export interface AheadBudget {
+  readonly limitBytes: number;
+  usedBytes: number;
+}
+
 /**
  * A stream's half in the thread of its socket: forwards data and does the flow control accounting.
+ * Beyond its budget, a server reads a message only once the consumer is ready for it. A paused
+ * stream thus takes no more inbound memory than on the main thread.
  */
 export class SocketStream implements StreamListener, WriteListener {
   readonly #id: number;
@@ -36,9 +44,11 @@ export class SocketStream implements StreamListener, WriteListener {
   readonly #onOver: () => void;
   #client: ClientStream | undefined;
   #server: ServerStream | undefined;
-  #isCall = false;
-  #mustSaveMemory: (() => boolean) | undefined;
-  /** Bytes handed to the main thread and not yet consumed. */
+  #budget: AheadBudget | undefined;
+  #aheadBytes = 0;
+  /** What `mayRead` has decided. */
+  #next: boolean | 'ahead' | undefined;
+  /** Bytes read ahead or handed over, and not yet consumed. */
   #unconsumedBytes = 0;
   #isPaused = false;
   #sentBytes = 0;
@@ -46,8 +56,6 @@ export class SocketStream implements StreamListener, WriteListener {
   /** How many of the next bytes to be written came from `standIn`. */
   #standInBytes = 0;
   #lent: LentSlabs[] = [];
-  #written: [op: typeof FromThread.WRITTEN, stream: number, byteCount: number] | undefined;
-  #writtenBatchNumber = -1;
 
   constructor(
     id: number,
@@ -71,14 +79,28 @@ export class SocketStream implements StreamListener, WriteListener {
     this.#client = stream;
   }
 
-  /**
-   * `isCall`: the main thread keeps the message until the client has half-closed. While
-   * `mustSaveMemory`, the thread reads as little ahead of the main thread as it can.
-   */
-  attachServer(stream: ServerStream, isCall: boolean, mustSaveMemory?: () => boolean): void {
-    this.#mustSaveMemory = mustSaveMemory;
+  /** A call has no `budget`: the main thread keeps its message until the client has half-closed. */
+  attachServer(stream: ServerStream, budget: AheadBudget | undefined): void {
     this.#server = stream;
-    this.#isCall = isCall;
+    this.#budget = budget;
+  }
+
+  mayRead(length: number): boolean | 'ahead' {
+    if (this.#next !== undefined || this.#budget === undefined) return this.#next ?? true;
+    if (this.#resize(this.#unconsumedBytes + creditOf(length))) {
+      this.#unconsumedBytes += creditOf(length);
+      this.#next = 'ahead';
+    } else {
+      this.#next = false;
+      this.#stream?.pause();
+      this.#post([FromThread.ASKED, this.#id]);
+    }
+    return this.#next;
+  }
+
+  onReady(): void {
+    this.#next = true;
+    this.#stream?.resume();
   }
 
   send(message: Uint8Array): void {
@@ -129,7 +151,7 @@ export class SocketStream implements StreamListener, WriteListener {
   /** Records that the consumer has read `byteCount` bytes. */
   addCredit(byteCount: number): void {
     this.#unconsumedBytes -= byteCount;
-    if (!this.#isCall) this.#countUnconsumed();
+    if (this.#budget !== undefined) this.#countUnconsumed();
     if (!this.#isPaused || this.#unconsumedBytes > this.#windowBytes / 2) return;
     this.#isPaused = false;
     this.#stream?.resume();
@@ -140,18 +162,16 @@ export class SocketStream implements StreamListener, WriteListener {
     if (buffer instanceof SharedArrayBuffer)
       this.#post([FromThread.LENT, this.#id, buffer, length]);
     else this.#sender.send(message, length);
-    this.#unconsumedBytes += creditOf(message.length);
+    if (this.#next !== 'ahead') this.#unconsumedBytes += creditOf(length);
+    this.#next = undefined;
     this.#countUnconsumed();
-    // With less than a quarter of the window, the main thread would return no credit.
-    if (this.#isPaused || this.#unconsumedBytes <= this.#windowBytes / 4) return;
-    if (this.#unconsumedBytes <= this.#windowBytes && this.#mustSaveMemory?.() !== true) return;
+    if (this.#isPaused || this.#unconsumedBytes <= this.#windowBytes) return;
     this.#isPaused = true;
     this.#stream?.pause();
   }
 
   onHalfClose(): void {
-    this.#isCall = false;
-    this.#countUnconsumed();
+    if (this.#budget === undefined) this.#server?.keep?.(0);
     this.#post([FromThread.HALF_CLOSED, this.#id]);
   }
 
@@ -161,7 +181,7 @@ export class SocketStream implements StreamListener, WriteListener {
 
   onEnd(status: RpcStatus): void {
     this.#post([FromThread.ENDED, this.#id, packStatus(status)]);
-    if (this.#server === undefined) this.#finish();
+    if (this.#server === undefined) this.onGone();
   }
 
   onWritten(allBytes: number): void {
@@ -169,12 +189,6 @@ export class SocketStream implements StreamListener, WriteListener {
     this.#standInBytes -= standInBytes;
     const byteCount = allBytes - standInBytes;
     if (byteCount === 0) return;
-    if (this.#written === undefined || this.#writtenBatchNumber !== this.#outbox.batchNumber) {
-      this.#written = [FromThread.WRITTEN, this.#id, 0];
-      this.#writtenBatchNumber = this.#outbox.batchNumber;
-      this.#outbox.addLazily(this.#written);
-    }
-    this.#written[2] += byteCount;
     this.#writtenBytes += byteCount;
     while (this.#lent[0] !== undefined && this.#lent[0].endBytes <= this.#writtenBytes) {
       this.#outbox.addLazily([FromThread.SLABS_FREE, this.#lent[0].slabs]);
@@ -182,33 +196,42 @@ export class SocketStream implements StreamListener, WriteListener {
     }
     // Reporting each small message would cost a hand-over, and the sender only waits when much is
     // unwritten.
-    if (this.#written[2] >= this.#limits.sendBufferBytes / 4) this.#outbox.scheduleFlush();
+    this.#outbox.tally([FromThread.WRITTEN, this.#id, byteCount], this.#limits.sendBufferBytes / 4);
   }
 
   onGone(): void {
-    this.#finish();
+    this.#resize(0);
+    const left = this.#lent.flatMap(({ slabs }) => slabs);
+    this.#lent = [];
+    if (left.length > 0) this.#outbox.add([FromThread.SLABS_FREE, left]);
+    this.#onOver();
   }
 
   get #stream(): RpcStream | undefined {
     return this.#client ?? this.#server;
   }
 
-  /** Allows for the main thread reporting consumed bytes in batches. */
   #countUnconsumed(): void {
-    const unreportedBytes = this.#isCall ? 0 : this.#windowBytes / 4;
-    this.#server?.keep?.(Math.max(0, this.#unconsumedBytes - unreportedBytes));
+    this.#resize(this.#unconsumedBytes);
+    this.#server?.keep?.(this.#unconsumedBytes - this.#aheadBytes);
+  }
+
+  /** Sets this stream's part of the budget. Returns false if the budget is too small. */
+  #resize(bytes: number): boolean {
+    const budget = this.#budget;
+    if (budget === undefined) return false;
+    const addedBytes = bytes - this.#aheadBytes;
+    // The last quarter is left for streams of small messages.
+    const limitBytes = budget.limitBytes * (bytes > 65_536 ? 3 / 4 : 1);
+    if (addedBytes > 0 && budget.usedBytes + addedBytes > limitBytes) return false;
+    budget.usedBytes += addedBytes;
+    this.#aheadBytes = bytes;
+    return true;
   }
 
   #post(record: FromThreadRecord): void {
     this.#sender.separate();
     this.#outbox.add(record);
-  }
-
-  #finish(): void {
-    const left = this.#lent.flatMap(({ slabs }) => slabs);
-    this.#lent = [];
-    if (left.length > 0) this.#outbox.add([FromThread.SLABS_FREE, left]);
-    this.#onOver();
   }
 }
 

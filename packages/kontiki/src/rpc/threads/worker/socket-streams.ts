@@ -56,6 +56,9 @@ export class SocketStreams {
       case ToThread.CONSUMED:
         this.#streams.get(record[1])?.addCredit(record[2]);
         break;
+      case ToThread.READY:
+        this.#streams.get(record[1])?.onReady();
+        break;
       case ToThread.LEND_MESSAGES:
         this.#streams.get(record[1])?.lendMessages(record[2]);
         break;
