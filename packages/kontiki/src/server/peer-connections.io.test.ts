@@ -17,6 +17,7 @@ const SETTINGS = {
   appendConnections: 1,
   connectionPolicy: 'hash',
   nowMs: () => 0,
+  membersOfAllGroups: () => [],
 } as const;
 
 test('a member with an invalid address is logged once and tolerated', () => {
@@ -43,10 +44,11 @@ test('a member with an invalid address is logged once and tolerated', () => {
 
 test('the gauges of an address count the connections of every id that has used it', (t) => {
   const registries = new MetricRegistries();
+  const members = ['n2', 'n3'].map((id) => createPeer({ id, address: 'host:9872' }));
   const connections = new PeerConnections(
     new MemoryTransport({ runtime: nodeRuntime() }),
     { tls: undefined, limits: TEST_LIMITS },
-    SETTINGS,
+    { ...SETTINGS, membersOfAllGroups: () => members },
     new ConnectionMetrics(registries, 'n1'),
     NULL_LOGGER,
   );
@@ -54,9 +56,7 @@ test('the gauges of an address count the connections of every id that has used i
   const groupId = RaftGroupId.parse('demoRaftGroup123');
   const ignore = (): void => undefined;
   const listener = { onReply: ignore, onDrain: ignore, onEnd: ignore };
-  const [former, successor] = ['n2', 'n3'].map((id) =>
-    connections.stubsOf(createPeer({ id, address: 'host:9872' })),
-  );
+  const [former, successor] = members.map((peer) => connections.stubsOf(peer));
   const groups = (): unknown => {
     const samples = registries.list().flatMap((registry) => registry.snapshot());
     return Object(samples.find(({ name }) => name.endsWith('_groups'))).value;
@@ -66,4 +66,37 @@ test('the gauges of an address count the connections of every id that has used i
   assert.equal(groups(), 2);
   former?.releaseAppends(groupId);
   assert.equal(groups(), 1);
+});
+
+test('a former member loses its connections, unless an appender still holds them', (t) => {
+  const closed = new Set<string>();
+  const transport = new MemoryTransport({ runtime: nodeRuntime() });
+  const createChannel = transport.createChannel.bind(transport);
+  transport.createChannel = (target, options) => {
+    const channel = createChannel(target, options);
+    const close = channel.close.bind(channel);
+    channel.close = (...args) => {
+      closed.add(target);
+      close(...args);
+    };
+    return channel;
+  };
+  const peer = (id: string) => createPeer({ id, address: `${id}:9872` });
+  const connections = new PeerConnections(
+    transport,
+    { tls: undefined, limits: TEST_LIMITS },
+    { ...SETTINGS, membersOfAllGroups: () => [peer('member')] },
+    new ConnectionMetrics(new MetricRegistries(), 'n1'),
+    NULL_LOGGER,
+  );
+  t.after(() => connections.close(0));
+  connections.stubsOf(peer('member'));
+  const joining = connections.stubsOf(peer('joining'));
+  assert.ok(joining !== undefined);
+  joining.appenders++;
+  const former = connections.stubsOf(peer('former'));
+  connections.stubsOf(peer('next'));
+  assert.deepEqual([...closed], ['former:9872']);
+  assert.notEqual(connections.stubsOf(peer('former')), former);
+  assert.equal(connections.stubsOf(peer('joining')), joining);
 });

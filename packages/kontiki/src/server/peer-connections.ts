@@ -13,6 +13,7 @@ export interface PeerConnectionSettings {
   readonly appendConnections: number | 'followsLoad';
   readonly connectionPolicy: ConnectionPolicy;
   nowMs(): number;
+  membersOfAllGroups(): RaftPeer[];
 }
 
 /**
@@ -51,8 +52,8 @@ export class PeerConnections {
     const { address } = peer;
     if (address === '' || this.#closed) return undefined;
     const key = peerText(peer);
-    const known = this.#byPeer.get(key);
-    if (known !== undefined || this.#byPeer.has(key)) return known;
+    if (this.#byPeer.has(key)) return this.#byPeer.get(key);
+    this.#forgetFormerMembers();
     const stubs = this.#tryToCreate(address);
     this.#byPeer.set(key, stubs);
     return stubs;
@@ -68,6 +69,18 @@ export class PeerConnections {
     this.#closed = true;
     for (const stubs of this.#byPeer.values()) stubs?.close(graceMs);
     this.#byPeer.clear();
+  }
+
+  /** An appender may still serve a peer that is no member: one that joins or has just left. */
+  #forgetFormerMembers(): void {
+    const members = new Set(this.#settings.membersOfAllGroups().map(peerText));
+    for (const [key, stubs] of this.#byPeer) {
+      if (members.has(key) || stubs?.appenders) continue;
+      this.#byPeer.delete(key);
+      if (stubs === undefined) continue;
+      stubs.close(this.#settings.requestTimeoutMs);
+      this.#metrics.forgetClosed(stubs.address);
+    }
   }
 
   #tryToCreate(address: string): PeerStubs | undefined {
@@ -90,7 +103,7 @@ export class PeerConnections {
       appendConnections: {
         count: appendConnections,
         policy: connectionPolicy,
-        metrics: this.#metrics.of(address),
+        metrics: (connection) => this.#metrics.add(address, connection),
       },
     });
   }

@@ -444,6 +444,7 @@ export class RaftServer {
         appendConnections: this.#config.appendConnections,
         connectionPolicy: this.#config.connectionPolicy,
         nowMs: () => this.#runtime.clock.nowMs(),
+        membersOfAllGroups: () => [...this.#hosted.values()].flatMap(({ group }) => group.peers),
       },
       new ConnectionMetrics(this.metrics, this.id),
       this.#logger,

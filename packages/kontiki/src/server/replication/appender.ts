@@ -111,6 +111,7 @@ export class Appender {
     this.peerId = route.to;
     this.epoch = epoch;
     this.#stubs = stubs;
+    stubs.appenders++;
     this.#route = route;
     this.#hooks = hooks;
     this.#meter = meter;
@@ -202,6 +203,7 @@ export class Appender {
     if (this.#heartbeatStream !== this.#entriesStream) this.#heartbeatStream?.halfClose();
     this.#entriesStream = undefined;
     this.#heartbeatStream = undefined;
+    this.#stubs.appenders--;
     this.#stubs.releaseAppends(this.#route.groupId);
   }
 

@@ -125,6 +125,26 @@ test('every member is replaced, one by one, under load', async () => {
   for (const id of ['n3', 'n4', 'n5']) assert.deepEqual(applied(cluster, id), acknowledged);
 });
 
+test('a server keeps no connection metrics for a series of former members', async () => {
+  await using cluster = await start(1);
+  await cluster.waitForLeader();
+  const addresses = (): Set<unknown> => {
+    const all = cluster.server('n0').metrics.list();
+    const registry = all.find(({ info }) => info.component === 'append_connections');
+    return new Set(registry?.snapshot().map(({ labels }) => labels['peer']));
+  };
+  const [n0] = cluster.peers as [RaftPeer];
+  const lasting = await cluster.startNewServer();
+  for (let round = 0; round < 5; round++) {
+    const added = await cluster.startNewServer();
+    await change(cluster, [n0], { listeners: [lasting, added] });
+    assert.deepEqual(addresses(), new Set([n0.address, lasting.address, added.address]));
+    await change(cluster, [n0], { listeners: [lasting] });
+    await eventually('its removal', () => cluster.division('n0').followerIndices.length === 1);
+    await cluster.stopServer(added.id);
+  }
+});
+
 test('H-6: a new listener runs, is promoted, and a voter is demoted', async () => {
   await using cluster = await start(3);
   const [n0, n1, n2] = cluster.peers as [RaftPeer, RaftPeer, RaftPeer];

@@ -14,6 +14,8 @@ export interface AppendTraffic {
   readonly stalls: Counter;
 }
 
+export type TrafficOf = (connection: AppendConnection) => AppendTraffic;
+
 /** One of the connections that carry entries to a peer. */
 export class AppendConnection {
   readonly index: number;
@@ -24,10 +26,10 @@ export class AppendConnection {
   readonly #streams = new Set<AppendStream>();
   #isUsed = false;
 
-  constructor(index: number, channel: ReplaceableChannel, traffic: AppendTraffic) {
+  constructor(index: number, channel: ReplaceableChannel, trafficOf: TrafficOf) {
     this.index = index;
     this.channel = channel;
-    this.#traffic = traffic;
+    this.#traffic = trafficOf(this);
   }
 
   get sentBytes(): number {

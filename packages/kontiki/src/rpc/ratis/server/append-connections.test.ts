@@ -28,12 +28,10 @@ function leaderOf(weights: readonly number[], count: number | 'followsLoad' = 'f
       };
       return channel as unknown as RpcChannel;
     });
-  const trafficOf = () => ({
-    messages: new Counter(),
-    bytes: new Counter(),
-    stalls: new Counter(),
-  });
-  const metrics = { trafficOf, opened: (one: AppendConnection) => connections.push(one) };
+  const metrics = (one: AppendConnection) => {
+    connections.push(one);
+    return { messages: new Counter(), bytes: new Counter(), stalls: new Counter() };
+  };
   const appends = new AppendConnections(open(), open, { count, policy: 'balanced', metrics });
   const ids = weights.map((_, at) => RaftGroupId.of(new Uint8Array(16).fill(at + 1)));
   const streams: (AppendSender | undefined)[] = [];

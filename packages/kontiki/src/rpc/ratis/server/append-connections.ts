@@ -2,7 +2,7 @@ import { balance } from '../../../common/balance.js';
 import { IdTable } from '../../../common/id-table.js';
 import type { RaftGroupId } from '../../../protocol/ids.js';
 import type { ReplaceableChannel } from '../../replaceable-channel.js';
-import { AppendConnection, type AppendTraffic } from './append-connection.js';
+import { AppendConnection, type TrafficOf } from './append-connection.js';
 import type { AppendSender, AppendStreamListener } from './append-entries-sender.js';
 import { connectionCountFor } from './connection-count.js';
 
@@ -15,14 +15,7 @@ export type ConnectionPolicy = 'hash' | 'balanced';
 export interface AppendConnectionsOptions {
   readonly count: number | 'followsLoad';
   readonly policy: ConnectionPolicy;
-  readonly metrics: PeerConnectionMetrics;
-}
-
-/** Called once for each connection, when it is first needed. */
-export interface PeerConnectionMetrics {
-  /** The counters for the traffic of connection `index`. */
-  trafficOf(index: number): AppendTraffic;
-  opened(connection: AppendConnection): void;
+  readonly metrics: TrafficOf;
 }
 
 /** Java's `UUID.hashCode`: the XOR of the four 32-bit words (spec: wire-grpc 10). */
@@ -177,10 +170,8 @@ export class AppendConnections {
   }
 
   #add(index: number, channel: ReplaceableChannel): AppendConnection {
-    const { metrics } = this.#options;
-    const connection = new AppendConnection(index, channel, metrics.trafficOf(index));
+    const connection = new AppendConnection(index, channel, this.#options.metrics);
     this.#byIndex.set(index, connection);
-    metrics.opened(connection);
     return connection;
   }
 }

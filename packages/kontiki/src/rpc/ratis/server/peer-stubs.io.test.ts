@@ -74,13 +74,9 @@ async function start(
     appendConnections: {
       count: 3,
       policy: 'hash',
-      metrics: {
-        trafficOf: () => ({
-          messages: new Counter(),
-          bytes: new Counter(),
-          stalls: new Counter(),
-        }),
-        opened: (connection) => connections.push(connection),
+      metrics: (connection) => {
+        connections.push(connection);
+        return { messages: new Counter(), bytes: new Counter(), stalls: new Counter() };
       },
     },
   });

@@ -60,6 +60,8 @@ const RECONNECT_INTERVAL_MS = 1_000;
  */
 export class PeerStubs {
   readonly address: string;
+  /** The number of appenders that hold these stubs. */
+  appenders = 0;
   readonly #main: ReplaceableChannel;
   readonly #calls: ReplaceableChannel;
   readonly #callSilence: Silence;
