@@ -27,7 +27,7 @@ export class ReadSender {
   readonly #environment: StreamEnvironment;
   #offset = 0;
   #stopReason: Error | undefined;
-  #wake: (() => void) | undefined;
+  #isWriting = false;
 
   constructor(
     connection: PacketConnection,
@@ -44,10 +44,8 @@ export class ReadSender {
   /** Has `transfer` reject, also while it waits for the reader. */
   stop(reason: Error): void {
     this.#stopReason ??= reason;
-    if (this.#wake === undefined) return;
-    // A chunk that waits in the socket may be changed by its source from now on.
-    this.#connection.destroy(reason);
-    this.#wake();
+    // Ends the write. Until that is reported, an I/O thread may still read the source's chunk.
+    if (this.#isWriting) this.#connection.destroy(reason);
   }
 
   /**
@@ -93,11 +91,9 @@ export class ReadSender {
       head.success = true;
       head.bytesWritten = data.length;
       this.#offset += data.length;
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve;
-        this.#connection.send(head, [data], resolve);
-      });
-      this.#wake = undefined;
+      this.#isWriting = true;
+      await new Promise<void>((resolve) => this.#connection.send(head, [data], resolve));
+      this.#isWriting = false;
     }
   }
 }
