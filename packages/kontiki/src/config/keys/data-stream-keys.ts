@@ -59,7 +59,7 @@ const STREAM_KEYS = defineKeys('netty data stream', {
   ),
   'raft.netty.dataStream.client.worker-group.share': bool(
     'true',
-    'All data stream clients of the process share one group of event-loop threads.',
+    'Data stream clients in one thread of your program share a fixed worker group of equal size.',
   ),
   'raft.netty.dataStream.client.reply.queue.grace-period': duration(
     '1s',
