@@ -1,4 +1,5 @@
 /** The bytes in packs that no row names, and when they are worth a compaction (spec: O-143). */
+import { loadMany } from '../../db/load-many.js';
 import type { Disk } from '../disk/disk.js';
 import type { Environment } from '../environment.js';
 import type { Container } from './container.js';
@@ -11,6 +12,21 @@ const LIVE_RATIO_WHEN_SHORT = 0.9;
 /** A pack is compacted when at most this part of it is live. */
 export const liveRatioOf = (disk: Disk | undefined): number =>
   disk?.isShortOfSpace ? LIVE_RATIO_WHEN_SHORT : LIVE_RATIO;
+
+/**
+ * Orders packs by the space that their compaction needs. On a full drive, the first block that
+ * cannot be written ends the compaction, so the packs that need no space come first (spec: O-143a).
+ */
+export async function emptiestFirst(
+  { index }: Environment,
+  { id }: Container,
+  packs: readonly number[],
+): Promise<number[]> {
+  const keys = packs.map((pack) => keyOf(id, pack));
+  const rows = await loadMany(index, PACKS, keys);
+  const sized = packs.map((pack, n) => ({ pack, liveBytes: rows[n]?.[0] ?? 0 }));
+  return sized.sort((a, b) => a.liveBytes - b.liveBytes).map(({ pack }) => pack);
+}
 
 /** Deletions count what they leave behind. This also finds the rest, such as unused trailers. */
 export async function measureDeadBytes(

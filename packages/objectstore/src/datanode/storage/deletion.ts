@@ -9,7 +9,7 @@ import type { Environment } from '../environment.js';
 import type { Orphans } from '../orphans/orphans.js';
 import { readSlice } from './block-reader.js';
 import type { Container } from './container.js';
-import { liveRatioOf } from './dead-space.js';
+import { emptiestFirst, liveRatioOf } from './dead-space.js';
 import { type Block, keyOf, PACKS, type PackRow } from './rows.js';
 import { trailerSliceOf } from './trailers.js';
 
@@ -131,7 +131,7 @@ export async function compact(
   let isComplete = true;
   const liveRatio = only === undefined ? liveRatioOf(container.disk) : Number.POSITIVE_INFINITY;
   const due = only === undefined ? (container.shrunkPacks ?? (await packs.list())) : [only];
-  for (const pack of due) {
+  for (const pack of await emptiestFirst(environment, container, due)) {
     const key = keyOf(container.id, pack);
     const { sizeBytes } = await fs.stat(packs.pathOf(pack));
     const loaded = await index.load(PACKS, key);

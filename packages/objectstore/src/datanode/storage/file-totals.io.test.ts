@@ -3,7 +3,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { rmSync, statSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import type { BlockRef } from '../../model/blocks.js';
-import { Datanodes, KIB, type TestNode, until } from '../datanodes.test-support.js';
+import { Datanodes, KIB, logged, type TestNode, until } from '../datanodes.test-support.js';
 import { Container } from './container.js';
 import { ContainerState } from './container-state.js';
 import { RECORD_HEADER_BYTES } from './pack-records.js';
@@ -77,4 +77,36 @@ test('a deletion examines its own packs, and a nearly full disk frees them (O-14
   equal(records(), 31);
   equal(node.role!.deadBytes, 0);
   await cluster.assertStored(blocks.slice(3, 34));
+});
+
+const idsFrom = (first: number, count: number) =>
+  Array.from({ length: count }, (_, n) => first + n);
+
+test('a full drive frees its dead packs, although a live block cannot move (O-143a)', async (t) => {
+  // Without a check of the disk, only the deletions of this test cause a cleanup.
+  await using cluster = await Datanodes.start(1, {
+    settings: { ...settings, diskCheckMs: 600_000 },
+  });
+  const node = cluster.node(0);
+  const blocks = await fill(t, cluster, Array(40).fill([KIB]));
+  node.lossy.intercept = (operation, path) => {
+    if (operation !== 'write' || !path.endsWith('.pack')) return;
+    throw Object.assign(new Error('ENOSPC: no space left on device'), { code: 'ENOSPC' });
+  };
+  const failures = () => logged.filter((line) => line.includes('cannot tidy')).length;
+  const live = ['1.pack', '4.pack'];
+  let dead = ['2.pack', '3.pack'];
+  for (const [round, localIds] of [[...idsFrom(1, 6), ...idsFrom(11, 20)], [31], [32]].entries()) {
+    await node.deleteBlocks(1, localIds);
+    await until('a failed compaction', () => failures() > round);
+    const packs = node.filesOf(1).filter((name) => name.endsWith('.pack'));
+    const earlier = packs.filter((name) => live.includes(name) || dead.includes(name));
+    deepEqual(earlier, live);
+    // The failed writes have left these.
+    dead = packs.filter((name) => !live.includes(name));
+  }
+  node.lossy.intercept = () => undefined;
+  await untilCleanedUp(t, () => node.deleteBlocks(1, [33]));
+  equal(node.filesOf(1).length, 1);
+  await cluster.assertStored([...blocks.slice(6, 10), ...blocks.slice(33)]);
 });
