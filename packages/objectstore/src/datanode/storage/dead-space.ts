@@ -1,6 +1,5 @@
 /** The bytes in packs that no row names, and when they are worth a compaction (spec: O-143). */
 import { loadMany } from '../../db/load-many.js';
-import type { Disk } from '../disk/disk.js';
 import type { Environment } from '../environment.js';
 import type { Container } from './container.js';
 import { keyOf, PACKS } from './rows.js';
@@ -9,9 +8,17 @@ const LIVE_RATIO = 0.5;
 /** Each byte that is freed may then cost nine that are written. */
 const LIVE_RATIO_WHEN_SHORT = 0.9;
 
-/** A pack is compacted when at most this part of it is live. */
-export const liveRatioOf = (disk: Disk | undefined): number =>
-  disk?.isShortOfSpace ? LIVE_RATIO_WHEN_SHORT : LIVE_RATIO;
+/** Whether compaction moves this pack to `set-aside`, and so frees nothing (spec: O-13a). */
+export const isPreserved = ({ row }: Container, pack: number): boolean =>
+  row.preservedPacks !== undefined && pack <= row.preservedPacks;
+
+/** A pack of this size is compacted when at most so many of its bytes are live. */
+export function mostLiveBytesOf(container: Container, pack: number, sizeBytes: number): number {
+  const { isShortOfSpace, freeBytes = 0 } = container.disk ?? {};
+  // Its copy takes more space until an operator cleans up, so it must leave the reserve alone.
+  if (isPreserved(container, pack)) return Math.min(sizeBytes * LIVE_RATIO, freeBytes);
+  return sizeBytes * (isShortOfSpace ? LIVE_RATIO_WHEN_SHORT : LIVE_RATIO);
+}
 
 /**
  * Orders packs by the space that their compaction needs. On a full drive, the first block that

@@ -9,7 +9,7 @@ import type { Environment } from '../environment.js';
 import type { Orphans } from '../orphans/orphans.js';
 import { readSlice } from './block-reader.js';
 import type { Container } from './container.js';
-import { emptiestFirst, liveRatioOf } from './dead-space.js';
+import { emptiestFirst, isPreserved, mostLiveBytesOf } from './dead-space.js';
 import { type Block, keyOf, PACKS, type PackRow } from './rows.js';
 import { trailerSliceOf } from './trailers.js';
 
@@ -129,7 +129,6 @@ export async function compact(
   // The same holds until the log is opened after a start, which may never happen.
   if (container.row.state === 'open' && container.needsRecovery) return false;
   let isComplete = true;
-  const liveRatio = only === undefined ? liveRatioOf(container.disk) : Number.POSITIVE_INFINITY;
   const due = only === undefined ? (container.shrunkPacks ?? (await packs.list())) : [only];
   for (const pack of await emptiestFirst(environment, container, due)) {
     const key = keyOf(container.id, pack);
@@ -137,11 +136,12 @@ export async function compact(
     const loaded = await index.load(PACKS, key);
     // The pack's last record may have got its row during that load.
     const [liveBytes = 0] = index.peek(PACKS, key)?.row ?? loaded ?? [];
-    if (liveBytes > sizeBytes * liveRatio) continue;
+    if (liveBytes > mostLiveBytesOf(container, pack, sizeBytes) && pack !== only) continue;
     if (!packs.retire(pack)) {
       isComplete = false;
       continue;
     }
+    if (isPreserved(container, pack)) container.disk?.consume(liveBytes);
     const row = await index.load(PACKS, key);
     if (row !== undefined) await moveBlocks(environment, container, pack, row);
     const wasEmptied = (await index.load(PACKS, key)) === undefined;

@@ -1,6 +1,6 @@
 /** What a container's row knows of its files, and the work that this saves. */
 import { deepEqual, equal, ok } from 'node:assert/strict';
-import { rmSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import type { BlockRef } from '../../model/blocks.js';
 import { Datanodes, KIB, logged, type TestNode, until } from '../datanodes.test-support.js';
@@ -11,6 +11,8 @@ import { Packs } from './packs.js';
 
 const RECORD_BYTES = KIB + RECORD_HEADER_BYTES;
 const settings = { packBytes: 10 * RECORD_BYTES, diskCheckMs: 20 };
+/** No check of the disk causes a cleanup, so a test knows which one it has waited for. */
+const withoutChecks = { ...settings, diskCheckMs: 600_000 };
 
 async function untilCleanedUp(t: TestContext, change: () => Promise<void>): Promise<void> {
   const { mock } = t.mock.method(ContainerState.prototype, 'markClean');
@@ -83,10 +85,7 @@ const idsFrom = (first: number, count: number) =>
   Array.from({ length: count }, (_, n) => first + n);
 
 test('a full drive frees its dead packs, although a live block cannot move (O-143a)', async (t) => {
-  // Without a check of the disk, only the deletions of this test cause a cleanup.
-  await using cluster = await Datanodes.start(1, {
-    settings: { ...settings, diskCheckMs: 600_000 },
-  });
+  await using cluster = await Datanodes.start(1, { settings: withoutChecks });
   const node = cluster.node(0);
   const blocks = await fill(t, cluster, Array(40).fill([KIB]));
   node.lossy.intercept = (operation, path) => {
@@ -109,4 +108,31 @@ test('a full drive frees its dead packs, although a live block cannot move (O-14
   await untilCleanedUp(t, () => node.deleteBlocks(1, [33]));
   equal(node.filesOf(1).length, 1);
   await cluster.assertStored([...blocks.slice(6, 10), ...blocks.slice(33)]);
+});
+
+test('a pack that would be set aside is not copied to make space (O-143b)', async (t) => {
+  await using cluster = await Datanodes.start(1, { settings: withoutChecks });
+  const node = cluster.node(0);
+  const blocks = await fill(t, cluster, Array(40).fill([KIB]));
+  const setAside = `${node.disks[0]}/set-aside/1`;
+  const restartWith = async (diskCapacityBytes: number): Promise<void> => {
+    await node.stop();
+    // The disk and the index are then from different times.
+    writeFileSync(`${node.disks[0]}/mark`, 'another');
+    node.settings = { ...node.settings, diskCapacityBytes };
+    await untilCleanedUp(t, () => node.start());
+  };
+  // The 38 blocks that stay leave 2 KiB free. To copy 8 of them would only take more space.
+  await restartWith(40 * KIB);
+  await untilCleanedUp(t, () => node.deleteBlocks(1, [1, 2]));
+  equal(existsSync(setAside), false);
+
+  // The disk stays full, so a pack of which less than half is live waits too. A dead one does not.
+  await restartWith(20 * KIB);
+  await untilCleanedUp(t, () => node.deleteBlocks(1, idsFrom(5, 16)));
+  deepEqual(readdirSync(setAside), ['2.pack']);
+
+  await restartWith(25 * KIB);
+  deepEqual(readdirSync(setAside).sort(), ['1.pack', '2.pack']);
+  await cluster.assertStored([...blocks.slice(2, 4), ...blocks.slice(20)]);
 });
