@@ -160,9 +160,9 @@ export class Heartbeats {
   #collect(): Heartbeat {
     const { environment, node, zone, containers, pipelines, commands } = this.#deps;
     const { lasting } = containers.disks;
-    const mustClose = containers.unclosed().filter(({ row, disk }) => {
+    const mustClose = containers.unclosed().filter(({ row, disk, hasManyTombstones }) => {
       const isDiskDone = disk !== undefined && (disk.freeBytes === 0 || !lasting.includes(disk));
-      return row.state === 'open' && (row.isCorrupt || isDiskDone);
+      return row.state === 'open' && (row.isCorrupt || isDiskDone || hasManyTombstones);
     });
     const absent = takeAbsent(containers.absent, containers);
     return {

@@ -29,6 +29,9 @@ export interface ContainerListener {
 
 const PAGE_ROWS = loopSize(256, 3);
 
+/** The SCM closes a container by its live blocks, which may stay few while keys are overwritten. */
+const MAX_TOMBSTONES = loopSize(50_000, 50);
+
 const READY = Promise.resolve();
 
 /** A node may have a million closed containers, which do without these collections. */
@@ -175,6 +178,11 @@ export class Container extends ContainerState {
   /** Whether an open container has committed or deleted this block. */
   hasRow(localId: number): boolean {
     return this.#rows.blocks.has(localId);
+  }
+
+  /** An open container keeps its tombstones in memory until it is closed (spec: O-130a). */
+  get hasManyTombstones(): boolean {
+    return this.#rows.blocks.residentCount - this.row.blockCount >= MAX_TOMBSTONES;
   }
 
   load(localId: number): Promise<Found> {

@@ -48,6 +48,11 @@ export class HeldRows<Row> {
     this.#resident = undefined;
   }
 
+  /** How many rows or ids are kept all the time. */
+  get residentCount(): number {
+    return this.#resident?.size ?? 0;
+  }
+
   has(id: number): boolean {
     return this.#resident?.has(id) ?? this.get(id) !== undefined;
   }

@@ -173,7 +173,7 @@ export interface Heartbeat {
   readonly removedContainerIds: readonly number[];
   /** Some of the replicas that the datanode waits for. Each heartbeat lists the next ones. */
   readonly absent?: readonly AbsentReplica[];
-  /** Open containers that must be closed, since their disk is full or they are corrupt. */
+  /** Open containers to close: they are corrupt, on a full disk, or have many tombstones. */
   readonly closeContainerIds: readonly number[];
   /** The `syncContainer` commands that are queued or running. */
   readonly syncs: readonly { containerId: number; copiedBytes: number }[];
