@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers';
 import timersPromises from 'node:timers/promises';
-import { openFilesMax } from '../../runtime/index.js';
+import { machineMeans, openFilesMax } from '../../runtime/index.js';
 import { crc32c } from '../../storage/crc32c.js';
 import { InvariantViolation } from './invariants/violation.js';
 
@@ -31,8 +31,9 @@ class RealWorldGuard {
     if (this.#users++ > 0) return;
     this.trespass = undefined;
     crc32c(WARM_UP);
-    // This also reads a file on first use.
+    // These also read files on first use.
     openFilesMax();
+    machineMeans();
     for (const name of TIMERS) {
       this.#forbid(globalThis as unknown as Functions, name, name);
       this.#forbid(timers as unknown as Functions, name, `timers ${name}`);
