@@ -174,6 +174,10 @@ test('mistakes are refused by name', async () => {
   const address = `127.0.0.1:${range.port}`;
   await assert.rejects(ObjectStore.connect(address), new RegExp(`cannot reach ${address}`));
   await range.release();
+  const refusal = { reason: 'InvalidArgument', message: /its options second/ };
+  for (const wrong of [{ addresses: [address] }, range.port, null]) {
+    await assert.rejects(ObjectStore.connect(wrong as never), refusal);
+  }
 });
 
 test('deleted data is reclaimed, and fsck finds no leak', async () => {

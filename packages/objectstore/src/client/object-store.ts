@@ -99,6 +99,10 @@ export class ObjectStore implements AsyncDisposable {
     checkOptions('ObjectStore.connect', options, CONNECT_OPTIONS);
     const { tls, signal, timeoutMs, logger = NULL_LOGGER, connectTimeoutMs = 5000 } = options;
     const seeds = typeof addresses === 'string' ? addresses.split(',') : addresses;
+    if (!Array.isArray(seeds)) {
+      const what = 'ObjectStore.connect takes the addresses first, and its options second';
+      throw new StoreError('InvalidArgument', `${what}: write connect('localhost:9854', options)`);
+    }
     const settings = transferSettingsOf(options.transfer);
     const raft = RaftProperties.from(options.raft ?? {});
     const connections = new Connections({ tls, runtime, user: options.user ?? DEFAULT_USER });
