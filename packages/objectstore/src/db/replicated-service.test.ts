@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
+import { readdirSync, readFileSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { MemoryTransport, NULL_LOGGER, nodeRuntime, RaftProperties, type Runtime } from 'kontiki';
 import { StoreError } from '../model/errors.js';
@@ -28,6 +29,7 @@ const definition = {
       conceal: () => 'concealed',
       apply: (_tx: unknown, args: unknown, { timeMs, prepared }: never) => [args, prepared, timeMs],
     },
+    plain: { parse, apply: (_tx: unknown, args: unknown) => args },
     present: { parse, since: 2, apply: fail(new StoreError('NoSuchKey', 'it is refused')) },
     future: { parse, since: RELEASE_LEVEL + 1, apply: () => ({}) },
   },
@@ -67,8 +69,24 @@ function loneMember(t: TestContext, runtime: Runtime = nodeRuntime()) {
   close = () => service.close();
   const call = (method: string, args = {}) =>
     service.handle({ service: 'om', method, args, requestId: randomUUID() });
-  return { service, node, failures, call, leads };
+  return { service, node, folder, failures, call, leads };
 }
+
+test('the text of parsed arguments is logged, unless the command conceals them', async (t) => {
+  const { service, folder, leads } = loneMember(t);
+  await service.start();
+  await leads;
+  const call = (method: string, argsText: string) => {
+    const parsed = { args: JSON.parse(argsText), argsText, isParsed: true };
+    return service.handle({ service: 'om', method, requestId: randomUUID(), ...parsed });
+  };
+  assert.deepEqual(await call('plain', '{ "name": "public" }'), { name: 'public' });
+  await call('echo', '{ "level": 1, "key": "secret" }');
+  const log = readdirSync(folder, { recursive: true }).find((name) => name.includes('log_inprog'));
+  const logged = readFileSync(`${folder}/${log}`, 'latin1');
+  assert.ok(logged.includes('"args":{ "name": "public" }'));
+  assert.ok(logged.includes('"args":"concealed"') && !logged.includes('secret'));
+});
 
 test('a lone member serves its commands, its queries and the calls of its group', async (t) => {
   const { service, node, failures, call, leads } = loneMember(t);

@@ -6,7 +6,7 @@ import type { NodeRef } from '../model/blocks.js';
 import { fromErrorRecord, messageOf, type StoreError } from '../model/errors.js';
 import type { GroupMembers } from '../rpc/api/group-api.js';
 import { upgradeNeeded } from '../rpc/api/upgrade.js';
-import { type ControlRequest, decodeJson, encodeJson } from '../rpc/control/control-protocol.js';
+import { type ControlRequest, decodeJson } from '../rpc/control/control-protocol.js';
 import { parser } from '../rpc/control/parse.js';
 import type { ArgsOf, MethodName, ResultOf } from '../rpc/control/service.js';
 import type { PeekedQuery, ServiceGroup } from '../rpc/transport.js';
@@ -156,7 +156,8 @@ export class ReplicatedService<CommandApi, QueryApi> {
   }
 
   /** Serves the definition's methods and those of `GroupApi`. */
-  async handle({ method, args, requestId, onRead, isParsed }: ControlRequest): Promise<unknown> {
+  async handle(request: ControlRequest): Promise<unknown> {
+    const { method, args, requestId, onRead, isParsed } = request;
     const query = findMethod<Query<unknown, unknown>>(this.#definition.queries, method);
     if (query !== undefined) {
       return await this.#query(query, isParsed ? args : query.parse(args), onRead);
@@ -168,7 +169,7 @@ export class ReplicatedService<CommandApi, QueryApi> {
     const running = this.#running;
     const reply =
       running.get(requestId) ??
-      this.#submit(command, parsed, method, requestId).finally(() => running.delete(requestId));
+      this.#submit(command, parsed, request).finally(() => running.delete(requestId));
     running.set(requestId, reply);
     return await reply;
   }
@@ -193,7 +194,8 @@ export class ReplicatedService<CommandApi, QueryApi> {
     await this.#leading;
   }
 
-  async #submit(command: AnyCommand, parsed: unknown, method: string, requestId: string) {
+  async #submit(command: AnyCommand, parsed: unknown, request: ControlRequest) {
+    const { method, requestId } = request;
     const loading = prefetch(this.database, command, { requestId, args: parsed });
     if (command.prefetch !== undefined) await loading;
     const leader = this.#requireLeader();
@@ -212,8 +214,8 @@ export class ReplicatedService<CommandApi, QueryApi> {
       args: command.conceal?.(parsed, this.database) ?? parsed,
       prepared,
     };
-    const message = encodeJson(logged);
-    this.#machine.submitted.add(message);
+    const argsText = logged.args === request.args ? request.argsText : undefined;
+    const message = this.#machine.submitted.encode(logged, argsText);
     const reply = decodeJson(await this.#member.write(message)) as CommandResult;
     if ('error' in reply) throw fromErrorRecord(reply.error);
     return reply.result;

@@ -154,9 +154,8 @@ test("a follower installs the leader's copy only if that is ahead of its own sta
 
 test('only a command that this member submitted is logged', async (t) => {
   const machine = await setUp(t).start();
-  const own = new Uint8Array(1);
-  machine.submitted.add(own);
-  const refusals = [{ message: own }, { message: new Uint8Array(1) }, undefined].map((request) => {
+  const own = machine.submitted.encode({} as LoggedCommand);
+  const refusals = [{ message: own }, { message: Buffer.from(own) }, undefined].map((request) => {
     const context = { clientRequest: request, exception: undefined };
     machine.startTransaction(context as never);
     return context.exception !== undefined;

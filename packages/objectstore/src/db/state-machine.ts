@@ -10,7 +10,7 @@ import {
 } from 'kontiki';
 import { PREVIEW } from 'kontiki/internal';
 import { messageOf, StoreError } from '../model/errors.js';
-import { decodeJson, encodeJson } from '../rpc/control/control-protocol.js';
+import { encodeJson } from '../rpc/control/control-protocol.js';
 import { type CopyPage, writeCopy } from './copy.js';
 import { Database, type DatabaseOptions } from './database.js';
 import type { ServiceDefinition } from './definition.js';
@@ -30,6 +30,7 @@ import { type LogStart, logStartOf } from './log-start.js';
 import { APPLIED, PERIOD } from './positions.js';
 import { refuseIfMarked } from './rebuild.js';
 import { corruption, type DatabaseError, isCorrupt } from './records.js';
+import { SubmittedCommands } from './submitted-commands.js';
 
 /**
  * Shows the simulator each command that a member is about to apply. The function that it returns
@@ -62,8 +63,7 @@ const NOTHING = new Uint8Array(0);
 /** Keeps a service's state in a database. Members copy it row by row, through the control port. */
 export class DatabaseStateMachine extends DurableStateMachine {
   readonly #options: DatabaseStateMachineOptions;
-  /** The commands that this member submitted, by their bytes, which it need not parse again. */
-  readonly submitted = new WeakSet<Uint8Array>();
+  readonly submitted = new SubmittedCommands();
   #database: Database | undefined;
   /** Set during the start, when a corrupt database can be rebuilt. */
   #starting: RaftStorage | undefined;
@@ -204,7 +204,7 @@ export class DatabaseStateMachine extends DurableStateMachine {
 
   #decode(logData: Uint8Array): { command: AnyCommand; logged: LoggedCommand } {
     const { commands, name } = this.#options.definition;
-    const logged = decodeJson(logData) as LoggedCommand;
+    const logged = this.submitted.decode(logData);
     const command = findMethod<AnyCommand>(commands, logged.method);
     if (!isKnownLevel(logged.version) || command === undefined) {
       throw new StoreError(

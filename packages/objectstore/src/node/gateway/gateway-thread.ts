@@ -220,7 +220,7 @@ export class GatewayThread {
       const parse = given.service === 'om' ? EARLY_PARSERS.get(given.method) : undefined;
       if (parse === undefined) return (await channel.call('control', given)).result;
       if (lookups !== undefined && given.method === 'lookup') return await lookups.lookUp(given);
-      const request = { ...given, args: parse(given.args), isParsed: true };
+      const request = { ...given, args: undefined, attached: JSON.stringify(parse(given.args)) };
       return (await channel.call('control', request)).result;
     };
   }

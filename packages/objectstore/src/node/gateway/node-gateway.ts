@@ -97,7 +97,10 @@ function poolOf(
       promptDisks: local.datanode()?.promptDisks ?? [],
     }),
     handlers: {
-      control: async (request) => ({ result: await local.dispatch(request) }),
+      async control({ attached: argsText, ...request }) {
+        const parsed = argsText && { args: JSON.parse(argsText), isParsed: true, argsText };
+        return { result: await local.dispatch(Object.assign(request, parsed)) };
+      },
       lookUp: (lookup) => lookUpFor(local, lookup),
       checkReady: () => health.checkReady?.(),
       isSafeToStop: async () => ({ isSafe: (await health.isSafeToStop?.()) === true }),

@@ -152,7 +152,8 @@ export function unpackRecord([
 
 /** What the main thread serves. */
 export interface MainApi extends DatanodeApi {
-  control(args: ControlRequest): { readonly result: unknown };
+  /** A request whose arguments the thread has parsed has their JSON attached, in their place. */
+  control(args: ControlRequest & { readonly attached?: string }): { readonly result: unknown };
   lookUp(args: ThreadLookup): StampedLookup;
   checkReady(args: Empty): void;
   isSafeToStop(args: Empty): { readonly isSafe: boolean };

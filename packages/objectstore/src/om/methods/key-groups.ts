@@ -53,13 +53,14 @@ export function groupOf(
   const group: Command<Group, { results: CommitResult[] }> = {
     since: GROUP_LEVEL,
     parse: (args) => parseGroup(args, single.parse),
-    conceal: ({ keys }, rows) => ({
-      keys: keys.map((key) => ('error' in key ? key : orRefusal(() => admit(key, rows)))),
-    }),
-    prefetch(reader, { keys }) {
-      const load = async (key: Member) => 'error' in key || (await single.prefetch?.(reader, key));
-      return Promise.allSettled(keys.map(load));
+    conceal(given, rows) {
+      const keys = given.keys.map((key) =>
+        'error' in key ? key : orRefusal(() => admit(key, rows)),
+      );
+      return keys.every((key, n) => key === given.keys[n]) ? given : { keys };
     },
+    prefetch: (reader, { keys }) =>
+      Promise.allSettled(keys.map((key) => 'error' in key || single.prefetch?.(reader, key))),
     async apply(tx, { keys }, context) {
       const results: CommitResult[] = [];
       for (const key of keys) {

@@ -42,6 +42,8 @@ export interface ControlRequest {
   readonly onRead?: ((key: string | undefined) => void) | undefined;
   /** Only within a process. Another thread has checked `args` with the `parse` of the method. */
   readonly isParsed?: boolean | undefined;
+  /** Only with `isParsed`. `args` were decoded from this JSON, which a log entry can take as is. */
+  readonly argsText?: string | undefined;
 }
 
 export type ControlReply = { readonly result: unknown } | { readonly error: ErrorRecord };
