@@ -166,21 +166,20 @@ export function run<Own extends ReadView | WriteView, Result>(
   body: (view: Own) => Result,
   succeeded?: (view: Own) => void,
 ): Result {
+  const finish = (value: Result): Result => {
+    view.close();
+    succeeded?.(view);
+    return value;
+  };
+  const fail = (error: unknown): never => {
+    view.close();
+    throw error;
+  };
   let result: Result;
   try {
     result = body(view);
   } catch (error) {
-    view.close();
-    throw error;
+    return fail(error);
   }
-  if (result instanceof Promise) {
-    const finished = result.then((value: unknown) => {
-      succeeded?.(view);
-      return value;
-    });
-    return finished.finally(() => view.close()) as Result;
-  }
-  view.close();
-  succeeded?.(view);
-  return result;
+  return result instanceof Promise ? (result.then(finish, fail) as Result) : finish(result);
 }

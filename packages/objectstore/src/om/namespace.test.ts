@@ -98,6 +98,8 @@ test('quotas refuse growth, and allow a write that does not grow', async () => {
   await om.call('updateBucket', { ...bucket.ref, set: { quota: { bytes: 1, keys: 1 } } });
   await bucket.put('b');
   assert.deepEqual(await bucket.usage(), [2, 20]);
+  await om.call('updateBucket', { ...bucket.ref, set: { quota: { keys: 2 } } });
+  await refused(bucket.put('c'), 'QuotaExceeded');
 
   await om.call('createVolume', { volume: 'small', owner, quota: { bytes: 15 } });
   for (const name of ['one', 'two']) {

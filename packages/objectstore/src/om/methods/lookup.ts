@@ -11,7 +11,7 @@ import { isSnapshotPath } from '../../model/snapshots.js';
 import type { FoundKey, ReadOptions, Selection } from '../../rpc/api/om-api.js';
 import { count } from '../../rpc/control/parse.js';
 import { laterRightsOf, laterTagsOf } from '../snapshots/later-rights.js';
-import { namesMissingSnapshot, targetOf, virtualDirectory } from '../snapshots/paths.js';
+import { inPresent, namesMissingSnapshot, targetOf, virtualDirectory } from '../snapshots/paths.js';
 import { bucketInfo, endOfLinks, findBucket, requireBucket, revisionOf } from '../state/buckets.js';
 import { cannotDecrypt, revealCipher } from '../state/ciphers.js';
 import { findSlot } from '../state/entries.js';
@@ -119,10 +119,13 @@ async function findObject(
   bucket: Bucket,
   { key, args }: { key: string; args: ReadOptions & { versionId?: string } },
 ): Promise<FoundKey | undefined> {
-  const directory = await virtualDirectory(reader, bucket, key);
-  if (directory !== undefined) return key.endsWith('/') ? directory : undefined;
-  if (await namesMissingSnapshot(reader, bucket, key)) return undefined;
-  const target = await targetOf(reader, bucket, key);
+  let target = inPresent(reader, bucket, key);
+  if (bucket.snapshotCount) {
+    const directory = await virtualDirectory(reader, bucket, key);
+    if (directory !== undefined) return key.endsWith('/') ? directory : undefined;
+    if (await namesMissingSnapshot(reader, bucket, key)) return undefined;
+    target = await targetOf(reader, bucket, key);
+  }
   const slot = await findSlot(target.reader, target.bucket, target.key);
   if (slot === undefined || (slot.row?.kind === 'directory' && slot.key === target.key)) {
     return undefined;
@@ -177,7 +180,7 @@ async function foundKey(
       ? await keyInfoOf(reader, key, row, withBlocks)
       : Object.assign(
           describeKey(key, row),
-          await openingOf(reader, row),
+          row.openId !== undefined && (await openingOf(reader, row)),
           await extentOf(reader, row, holds(select, row) ? select : {}, withBlocks),
         );
   if (cipher === undefined || (cipher.kind === 'store' && !withBlocks)) return info;

@@ -30,10 +30,14 @@ export interface ReadTarget {
   readonly snapshotId?: number;
 }
 
+export function inPresent(reader: Reader, bucket: Bucket, key: string): ReadTarget {
+  return { reader, bucket, key, prefix: '' };
+}
+
 /** Fails with `NoSuchSnapshot`. */
 export async function targetOf(reader: Reader, bucket: Bucket, path: string): Promise<ReadTarget> {
   const parsed = bucket.snapshotCount ? parseSnapshotPath(path) : undefined;
-  if (parsed === undefined) return { reader, bucket, key: path, prefix: '' };
+  if (parsed === undefined) return inPresent(reader, bucket, path);
   const { id, name } = await requireSnapshot(reader, bucket, parsed.name);
   return {
     reader: new SnapshotReader(reader, bucket.id, id),

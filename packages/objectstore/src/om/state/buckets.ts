@@ -125,19 +125,19 @@ export async function bucketInfo(
   row: Bucket,
   withUsage = true,
 ): Promise<BucketInfo> {
-  const infoOf = async (own: Bucket) =>
-    ownInfo(own, withUsage ? await usageOf(reader, own.id) : UNUSED);
   const { source, volume, name, createdMs } = row;
-  if (source === undefined) return await infoOf(row);
-  const end = endOfLinks(reader, row);
-  if (end.kind !== 'bucket') return { ...(await infoOf(row)), link: { source } };
+  const end = source && endOfLinks(reader, row);
+  const shown = end?.kind === 'bucket' ? end.real : row;
+  const info = ownInfo(shown, withUsage ? await usageOf(reader, shown.id) : UNUSED);
+  if (source === undefined) return info;
+  if (end?.kind !== 'bucket') return { ...info, link: { source } };
   const { real, s3Name } = end;
   const link = {
     source,
     real: { volume: real.volume, bucket: real.name },
     ...(s3Name && { s3Name }),
   };
-  return { ...(await infoOf(real)), volume, name, createdMs, link };
+  return { ...info, volume, name, createdMs, link };
 }
 
 /** A bucket that was created at level 1 has the `Caller` in its row. */
@@ -174,10 +174,11 @@ export async function addUsage(
   directoryIds: readonly number[] = [],
 ): Promise<void> {
   for (const id of [STORE_ID, bucket.volumeId, bucket.id, ...directoryIds]) {
-    const before = await usageOf(tx, id);
+    const key = numberKey(id);
+    const before = (await tx.load(USAGE, key)) ?? UNUSED;
     const usage = { bytes: before.bytes + delta.bytes, keys: before.keys + delta.keys };
-    if (usage.bytes === 0 && usage.keys === 0) tx.delete(USAGE, numberKey(id));
-    else tx.put(USAGE, numberKey(id), usage);
+    if (usage.bytes === 0 && usage.keys === 0) tx.delete(USAGE, key);
+    else tx.put(USAGE, key, usage);
   }
 }
 
@@ -187,10 +188,11 @@ export async function withinQuota<Result>(
   bucket: Bucket,
   change: () => Promise<Result>,
 ): Promise<Result> {
+  const volume = requireVolume(tx, bucket.volume);
+  if (!hasLimit(bucket.quota) && !hasLimit(volume.quota)) return await change();
   const before = await usageOf(tx, bucket.id);
   const result = await change();
   const after = await usageOf(tx, bucket.id);
-  const volume = requireVolume(tx, bucket.volume);
   for (const unit of ['bytes', 'keys'] as const) {
     if (after[unit] <= before[unit]) continue;
     await checkQuota(tx, 'bucket', bucket, unit);
@@ -199,6 +201,8 @@ export async function withinQuota<Result>(
   }
   return result;
 }
+
+const hasLimit = (quota: Quota | undefined): boolean => (quota?.bytes ?? quota?.keys) !== undefined;
 
 async function checkQuota(
   reader: Reader,

@@ -29,18 +29,16 @@ interface Version {
   readonly id?: number;
 }
 
-export function prefetchCommit(
+export async function prefetchCommit(
   reader: Reader,
   args: KeyRef & { readonly data: WrittenData },
 ): Promise<unknown> {
-  const bucket = requireBucket(reader, args);
   const { openId, leaseId } = args.data;
-  return Promise.all([
-    prefetchVersion(reader, bucket, args),
-    leaseId && reader.load(LEASES, numberKey(leaseId)),
-    openId && reader.load(OPEN_KEYS, numberKey(openId)),
-    openId && reader.load(RECEIPTS, numberKey(openId)),
-  ]);
+  const loads: Promise<unknown>[] = [prefetchVersion(reader, requireBucket(reader, args), args)];
+  if (leaseId) loads.push(reader.load(LEASES, numberKey(leaseId)));
+  if (openId) loads.push(reader.load(OPEN_KEYS, numberKey(openId)));
+  if (openId) loads.push(reader.load(RECEIPTS, numberKey(openId)));
+  return await Promise.all(loads);
 }
 
 /** For a command that replaces or removes these versions. */
