@@ -4,14 +4,15 @@
  */
 import { requireDisk } from '../disk.js';
 import type { SettingsPart } from '../settings/part.js';
-import { perSecond, type Timing } from '../store/loop.js';
+import type { Timing } from '../store/loop.js';
 import { figure, median, printTable, quotient, step } from '../store/markdown.js';
 import { S3Load } from '../store/s3-load.js';
 import { type S3Service, START_TIMEOUT_MS } from '../store/s3-servers.js';
-import { flushPageCache, requireFreeSpace, retry } from '../store/workspace.js';
+import { requireFreeSpace, retry } from '../store/workspace.js';
 import { percent } from './report.js';
-import { idleMachines, type Machine, type ModelUsage, SlowCores } from './slow-cores.js';
-import { CORES, SHARE, SPACE_BYTES, withNode } from './store.js';
+import { idleMachines } from './slow-cores.js';
+import { CORES, SPACE_BYTES, withNode } from './store.js';
+import { type Contestant, TURNS, takeTurns } from './turns.js';
 
 /** The OM's main thread, and its helpers for files and for V8. */
 const OM_CORES = 1.5;
@@ -21,19 +22,14 @@ const SIZES = [
   { title: '4 KiB', bytes: 4 << 10, inFlight: 128, warmSeconds: 35 },
   { title: '256 KiB', bytes: 256 << 10, inFlight: 64, warmSeconds: 15 },
 ] as const;
-/** The variants take turns, because the speed of the machine varies. */
-const TURNS = 3;
 const TURN_SECONDS = 8;
 
-interface Variant {
+interface Variant extends Contestant {
   readonly load: S3Load;
-  readonly machines: readonly Machine[];
-  readonly directory: string;
   /** The number of keys that the latest warm-up with PUTs has written. */
   keys: number;
 }
 
-type Turn = ModelUsage & { readonly rate: number };
 type Workload = (variant: Variant, phase: string, seconds: number) => Promise<Timing>;
 
 async function variantOf({ s3, processes, directory }: S3Service): Promise<Variant> {
@@ -47,16 +43,7 @@ async function variantOf({ s3, processes, directory }: S3Service): Promise<Varia
 
 /** The cells of one row: each variant's median rate and main threads, and the ratio. */
 async function compare(variants: readonly Variant[], run: Workload, scale: number) {
-  const turns = variants.map((): Turn[] => []);
-  for (let turn = 0; turn < TURNS; turn++) {
-    for (const [at, variant] of variants.entries()) {
-      flushPageCache(variant.directory);
-      using model = new SlowCores(SHARE, variant.machines);
-      const finish = model.measure();
-      const rate = perSecond(await run(variant, `turn-${turn}`, TURN_SECONDS * scale));
-      turns[at]?.push({ ...finish(), rate });
-    }
-  }
+  const turns = await takeTurns(variants, (one, phase) => run(one, phase, TURN_SECONDS * scale));
   const [one, two] = turns.map((own) => median(own.map(({ rate }) => rate)));
   const mainThreads = turns.map((own) =>
     (own.at(-1)?.machines ?? [])

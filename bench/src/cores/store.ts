@@ -3,7 +3,7 @@ import { requireDisk } from '../disk.js';
 import type { SettingsOptions } from '../settings/options.js';
 import type { SettingsPart } from '../settings/part.js';
 import { type KontikiSetup, withKontiki } from '../store/kontiki-cluster.js';
-import { perSecond, type Timing } from '../store/loop.js';
+import type { Timing } from '../store/loop.js';
 import { figure, printTable, quotient, step } from '../store/markdown.js';
 import { parseStoreOptions } from '../store/options.js';
 import { S3Load } from '../store/s3-load.js';
@@ -14,13 +14,13 @@ import {
   withFloor,
   withMinio,
 } from '../store/s3-servers.js';
-import { flushPageCache, requireFreeSpace, retry } from '../store/workspace.js';
+import { requireFreeSpace, retry } from '../store/workspace.js';
 import { BIG_MACHINE } from './library-model.js';
 import { busiestText, percent } from './report.js';
-import { idleMachines, type Machine, type ModelUsage, SlowCores, threadsOf } from './slow-cores.js';
+import { idleMachines, type Machine, SlowCores, threadsOf } from './slow-cores.js';
+import { type Contestant, SHARE, TURNS, takeTurns } from './turns.js';
 
 export const CORES = 8;
-export const SHARE = 0.1;
 /** MinIO has nothing to compile. */
 const MINIO_WARM_SECONDS = 5;
 /** Each of the floor's processes compiles its own code. */
@@ -29,17 +29,26 @@ const FLOOR_WARM_SECONDS = 15;
 const STARTING_SECONDS = 5;
 /** Four doublings give eight threads. */
 const STARTING_ROUNDS = 4;
-const SECONDS = 10;
+const TURN_SECONDS = 4;
 export const SPACE_BYTES = 25e9;
 
 /** V8 compiles in each gateway thread, which takes `warmSeconds` of the two real cores. */
 const SIZES = [
-  { title: '4 KiB', bytes: 4 << 10, inFlight: 128, warmSeconds: 60 },
-  { title: '256 KiB', bytes: 256 << 10, inFlight: 64, warmSeconds: 40 },
-  { title: '8 MiB', bytes: 8 << 20, inFlight: 16, warmSeconds: 25 },
+  { title: '4 KiB', bytes: 4 << 10, inFlight: 128, warmSeconds: { put: 55, get: 40 } },
+  { title: '256 KiB', bytes: 256 << 10, inFlight: 64, warmSeconds: { put: 35, get: 25 } },
+  { title: '8 MiB', bytes: 8 << 20, inFlight: 16, warmSeconds: { put: 20, get: 15 } },
 ] as const;
 
-type Figures = Map<string, ModelUsage & { readonly rate: number }>;
+type Name = 'Kontiki' | 'MinIO' | 'the floor';
+
+interface System extends Contestant {
+  readonly name: Name;
+  readonly load: S3Load;
+  /** The number of keys that the latest warm-up with PUTs has written. */
+  keys: number;
+}
+
+type Workload = (system: System, phase: string, seconds: number) => Promise<Timing>;
 
 const storeOptions = ({ disk }: SettingsOptions) =>
   parseStoreOptions(['--directory', disk, '--replicas', '1']);
@@ -65,47 +74,52 @@ async function startThreads(
   }
 }
 
-/** Adds the rows of one system to `figures`. GETs go round all keys of the PUTs' warm-up. */
-async function measure(
-  name: 'Kontiki' | 'MinIO' | 'the floor',
-  { s3, processes, directory }: S3Service,
-  scale: number,
-  figures: Figures,
-): Promise<void> {
+async function systemOf(name: Name, { s3, processes, directory }: S3Service): Promise<System> {
   const load = new S3Load(s3);
   await retry(START_TIMEOUT_MS, () => load.createBucket());
-  const machines = await idleMachines(processes, CORES);
-  /** Returns the number of requests in the warm-up. */
-  const row = async (
-    title: string,
-    warmSeconds: number,
-    run: (phase: string, seconds: number) => Promise<Timing>,
-  ) => {
-    step(`${name}: ${title}`);
-    if (name === 'Kontiki')
-      await startThreads(machines, (seconds) => run('start', seconds * scale));
-    const seconds = {
-      Kontiki: warmSeconds,
-      MinIO: MINIO_WARM_SECONDS,
-      'the floor': FLOOR_WARM_SECONDS,
-    };
-    const warm = await run('warm', seconds[name] * scale);
-    flushPageCache(directory);
-    using model = new SlowCores(SHARE, machines);
-    const finish = model.measure();
-    const rate = perSecond(await run('slow', SECONDS * scale));
-    figures.set(title, { ...finish(), rate });
-    return warm.taskSeconds.length;
-  };
+  return { name, load, directory, machines: await idleMachines(processes, CORES), keys: 0 };
+}
+
+/** Returns the number of its requests. */
+async function warmUp(system: System, run: Workload, own: number, scale: number): Promise<number> {
+  const { name, machines } = system;
+  if (name === 'Kontiki') {
+    await startThreads(machines, (seconds) => run(system, 'start', seconds * scale));
+  }
+  const seconds = { Kontiki: own, MinIO: MINIO_WARM_SECONDS, 'the floor': FLOOR_WARM_SECONDS };
+  return (await run(system, 'warm', seconds[name] * scale)).taskSeconds.length;
+}
+
+/** The cells of one row, after its title. MinIO is the second system, if it runs. */
+async function compare(systems: readonly System[], run: Workload, scale: number) {
+  const seconds = TURN_SECONDS * scale;
+  {
+    // A warm-up at full speed leaves several times as much deferred work as a slow load does.
+    const machines = systems.flatMap((system) => system.machines);
+    using _slow = new SlowCores(SHARE, machines);
+    await Promise.all(systems.map((system) => run(system, 'settle', seconds)));
+  }
+  const turns = await takeTurns(systems, (system, phase) => run(system, phase, seconds));
+  // A median would leave out the turns in which a system flushes or compacts.
+  const [own, minio] = turns.map((all) => all.reduce((sum, { rate }) => sum + rate, 0) / TURNS);
+  const idle = Math.min(...turns.flat().map((turn) => turn.idle));
+  const threads = busiestText(turns[0]?.at(-1)?.machines[0]);
+  return [figure(own), figure(minio), figure(quotient(own, minio)), threads, percent(idle)];
+}
+
+/** Adds each row to `rows` when it is measured. GETs go round all keys of the PUTs' warm-up. */
+async function measure(systems: readonly System[], scale: number, rows: string[][]): Promise<void> {
   for (const { title, bytes, inFlight, warmSeconds } of SIZES) {
-    const keys = await row(
-      `PUT of ${title}, ${inFlight} in flight`,
-      warmSeconds,
-      (phase, seconds) => load.put(`${phase}-${bytes}`, { inFlight, seconds }, bytes),
-    );
-    await row(`GET of ${title}`, warmSeconds, (_phase, seconds) =>
-      load.get(`warm-${bytes}`, keys, { inFlight, seconds }, undefined, bytes),
-    );
+    const put: Workload = ({ load }, phase, seconds) =>
+      load.put(`${phase}-${bytes}`, { inFlight, seconds }, bytes);
+    const get: Workload = ({ load, keys }, _phase, seconds) =>
+      load.get(`warm-${bytes}`, keys, { inFlight, seconds }, undefined, bytes);
+    step(`PUT of ${title}`);
+    for (const system of systems) system.keys = await warmUp(system, put, warmSeconds.put, scale);
+    rows.push([`PUT of ${title}, ${inFlight} in flight`, ...(await compare(systems, put, scale))]);
+    step(`GET of ${title}`);
+    for (const system of systems) await warmUp(system, get, warmSeconds.get, scale);
+    rows.push([`GET of ${title}`, ...(await compare(systems, get, scale))]);
   }
 }
 
@@ -122,7 +136,7 @@ export function withNode(
 }
 
 const partOf = (
-  name: 'Kontiki' | 'the floor',
+  name: Exclude<Name, 'MinIO'>,
   help: string,
   start: typeof withNode,
 ): SettingsPart => ({
@@ -134,23 +148,15 @@ const partOf = (
     if (options.hasOthers) installS3Servers(storeOptions(options));
   },
   async run(options, failures) {
-    const [own, other]: [Figures, Figures] = [new Map(), new Map()];
-    await failures.attempt(name, () =>
-      start(options, (node) => measure(name, node, options.scale, own)),
-    );
-    if (options.hasOthers) {
-      const use = (node: S3Service) => measure('MinIO', node, options.scale, other);
-      await failures.attempt('MinIO', () =>
-        withMinio(storeOptions(options), use, 1, [`GOMAXPROCS=${CORES}`]),
-      );
-    }
-    const rows = [...own].map(([title, { rate, machines, idle }]) => {
-      const minio = other.get(title);
-      return [
-        ...[title, figure(rate), figure(minio?.rate), figure(quotient(rate, minio?.rate))],
-        ...[busiestText(machines[0]), percent(Math.min(idle, minio?.idle ?? 1))],
-      ];
-    });
+    const rows: string[][] = [];
+    const besideMinio = async (node: S3Service): Promise<void> => {
+      const own = await systemOf(name, node);
+      if (!options.hasOthers) return await measure([own], options.scale, rows);
+      const use = async (minio: S3Service) =>
+        await measure([own, await systemOf('MinIO', minio)], options.scale, rows);
+      await withMinio(storeOptions(options), use, 1, [`GOMAXPROCS=${CORES}`]);
+    };
+    await failures.attempt(name, () => start(options, besideMinio));
     printTable(
       'One node with one drive and eight cores, at its defaults:',
       ['requests a second', name, 'MinIO', 'ratio', `${name}'s busiest threads`, 'real cores idle'],
