@@ -126,10 +126,10 @@ export class Channel<Own, Other> {
   }
 
   receive({ text, attachments }: Batch): void {
-    for (const [id, kind, at, json] of JSON.parse(text) as Item[]) {
+    for (const [id, kind, at, value] of JSON.parse(text) as Item[]) {
       if (this.#failure !== undefined) return;
-      const value =
-        at === NO_ATTACHMENT ? json : { ...json, attached: attachedAt(at, attachments) };
+      if (at !== NO_ATTACHMENT)
+        (value as { attached?: unknown }).attached = attachedAt(at, attachments);
       if (typeof kind === 'string') {
         void this.#serve(id, kind, value);
         continue;

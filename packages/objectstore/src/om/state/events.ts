@@ -7,7 +7,6 @@ import type { Reader, Transaction } from '../../db/types.js';
 import { StoreError } from '../../model/errors.js';
 import { type BucketEvent, type EventName, isWantedByRule } from '../../model/events.js';
 import type { Pairs } from '../../model/namespace.js';
-import type { Caller } from '../../rpc/api/om-api.js';
 import { STORE_ID } from './buckets.js';
 import { nextId } from './counters.js';
 import { etagOf } from './key-rows.js';
@@ -40,7 +39,7 @@ export interface Change {
   readonly key: string;
   readonly row: KeyRow;
   /** `owner` names the user of a caller without an access key. */
-  readonly by: Caller & { readonly owner?: string | undefined };
+  readonly by: { readonly [Name in 'accessKeyId' | 'sourceIp' | 'owner']?: string | undefined };
   readonly timeMs: number;
 }
 

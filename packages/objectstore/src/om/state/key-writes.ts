@@ -44,7 +44,8 @@ export async function writeKey(
     lock || acl || lineage ? { ...version, ...(lock && { lock }), ...acl, ...lineage } : version;
   const row = await addVersion(tx, slot, whole, timeMs);
   await noteOverwrite(tx, slot, row);
-  noteChange(tx, bucket, { name: event, key, row, by: { ...by, owner }, timeMs });
+  const writer = { accessKeyId: by.accessKeyId, sourceIp: by.sourceIp, owner };
+  noteChange(tx, bucket, { name: event, key, row, by: writer, timeMs });
   return writtenOf(row);
 }
 
