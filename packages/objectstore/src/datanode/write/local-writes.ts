@@ -56,7 +56,8 @@ export class LocalWrites implements WriteTarget {
     message: Uint8Array,
     dataCrc?: number,
   ): Promise<RaftClientReply> | undefined {
-    if (this.#server.findDivision(groupId)?.isLeaderReady !== true) return undefined;
+    const division = this.#server.findDivision(groupId);
+    if (division?.isLeaderReady !== true) return undefined;
     const request: LocalRequest = {
       clientId: this.#clientId,
       serverId: this.#server.id,
@@ -72,7 +73,7 @@ export class LocalWrites implements WriteTarget {
       spanContext: undefined,
       dataCrc,
     };
-    return this.#server.submit(request);
+    return division.submitClientRequest(request);
   }
 
   openStream(groupId: RaftGroupId, header: Uint8Array): Promise<LocalStream> | undefined {

@@ -1,19 +1,27 @@
 /** The main thread's side of one gateway thread's use of the local datanode. */
-import { RaftGroupId } from 'kontiki';
+import { RaftGroupId, StateMachineException } from 'kontiki';
 import { loanOf } from 'kontiki/internal';
-import { StoreError, toErrorRecord } from '../../model/errors.js';
+import { messageOf, StoreError, toErrorRecord } from '../../model/errors.js';
 import { decodeRequest } from '../../proto/datanode-request.js';
+import { asBuffer } from '../../proto/wire.js';
 import type { Handlers } from '../../rpc/channel.js';
+import type { ArgsOf, ResultOf } from '../../rpc/control/service.js';
 import type { Draft } from '../../rpc/datanode/drafts.js';
 import type { DatanodeRole } from '../../rpc/role.js';
 import { borrow } from './lent-frames.js';
-import type { DatanodeApi, OpenDraft } from './protocol.js';
+import type { DatanodeApi, JoinedWrites, OpenDraft, Outcome } from './protocol.js';
 
 export type LocalDatanode = Pick<DatanodeRole, 'reads' | 'writes' | 'drafts'>;
 
 const MAX_KNOWN_GROUPS = 256;
+const NO_BYTES = new Uint8Array(0);
 
 const unavailable = (why: string): StoreError => new StoreError('Unavailable', why);
+
+function requestsIn({ attached, ends }: JoinedWrites): Buffer[] {
+  const all = asBuffer(attached);
+  return ends.map((end, n) => all.subarray(n === 0 ? 0 : ends[n - 1], end));
+}
 
 export class DatanodeHost {
   readonly #current: () => LocalDatanode | undefined;
@@ -37,29 +45,16 @@ export class DatanodeHost {
       return { attached };
     },
     noteRead: ({ bytes }) => this.#current()?.reads.noteRead(bytes),
-    writePieces: async ({ attached, ends, dataCrcs }) => {
-      const pieces = ends.map((end, n) => decodeRequest(attached.subarray(ends[n - 1] ?? 0, end)));
-      for (const [n, piece] of pieces.entries()) piece.dataCrc = dataCrcs[n];
+    writePieces: async (args) => {
+      const pieces = requestsIn(args).map(decodeRequest);
+      for (const [n, piece] of pieces.entries()) piece.dataCrc = args.dataCrcs[n];
       const failures = await this.#datanode().reads.writePieces(pieces);
       return { failures: failures.map((failure) => (failure ? toErrorRecord(failure) : null)) };
     },
     leaderOf: async ({ group }) => ({
       id: await this.#datanode().writes.leaderOf(RaftGroupId.parse(group)),
     }),
-    submit: async (frame) => {
-      const loan = borrow(frame, this.#giveBack);
-      const { group, attached, dataCrc } = frame;
-      const reply = await this.#datanode().writes.submit(this.#idOf(group), attached, dataCrc);
-      loan?.release();
-      if (reply === undefined) return undefined;
-      // The writer repeats the request through its Raft client, which gets the exception itself.
-      if (reply.exception) throw unavailable(reply.exception.message);
-      return {
-        attached: reply.message ?? new Uint8Array(0),
-        logIndex: reply.logIndex,
-        commitIndexes: reply.commitInfos.map(({ commitIndex }) => commitIndex),
-      };
-    },
+    submit: (args) => this.#submit(args),
     openStream: async ({ group, attached }) =>
       this.#keep(await this.#datanode().drafts.openStream(RaftGroupId.parse(group), attached)),
     openPiece: async ({ containerId, localId }) =>
@@ -83,6 +78,33 @@ export class DatanodeHost {
     this.#isClosed = true;
     for (const draft of this.#drafts.values()) draft.abandon();
     this.#drafts.clear();
+  }
+
+  /** The requests reach the log in one batch, so little is lost by one reply for all of them. */
+  async #submit(args: ArgsOf<DatanodeApi, 'submit'>): Promise<ResultOf<DatanodeApi, 'submit'>> {
+    const loan = borrow(args, this.#giveBack);
+    const { writes } = this.#datanode();
+    const groupId = this.#idOf(args.group);
+    const results = await Promise.allSettled(
+      requestsIn(args).map((request, n) => writes.submit(groupId, request, args.dataCrcs[n])),
+    );
+    // After a failure a write may still read the buffer, which is then left to the collector.
+    if (results.every(({ status }) => status === 'fulfilled')) loan?.release();
+    const responses: Uint8Array[] = [];
+    let end = 0;
+    const outcomes = results.map((result): Outcome => {
+      if (result.status === 'rejected') return messageOf(result.reason);
+      if (result.value === undefined) return null;
+      const { exception, message = NO_BYTES } = result.value;
+      if (exception instanceof StateMachineException) {
+        return [exception.causeClass, exception.causeMessage];
+      }
+      if (exception) return exception.message;
+      responses.push(message);
+      end += message.length;
+      return end;
+    });
+    return { attached: Buffer.concat(responses, end), outcomes };
   }
 
   #datanode(): LocalDatanode {

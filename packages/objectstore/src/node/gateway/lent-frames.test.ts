@@ -15,16 +15,17 @@ function setUp(use: (message: Uint8Array) => void) {
   const submit = async (_groupId, message: Uint8Array) => {
     messages.push(message);
     use(message);
-    return { logIndex: 1, commitInfos: [] };
+    return {};
   };
   const { handlers } = new DatanodeHost(
     () => ({ writes: { submit } }) as unknown as LocalDatanode,
     (loanId) => frames.takeBack(loanId),
   );
-  const send = async (byte: number) =>
-    await handlers.submit(
-      structuredClone({ group, ...frames.frameOf(Buffer.alloc(100_000, byte)) }),
-    );
+  const send = async (byte: number) => {
+    const frame = frames.frameOf([Buffer.alloc(100_000, byte)]);
+    const args = structuredClone({ group, ends: [100_000], dataCrcs: [0], ...frame });
+    return (await handlers.submit(args)).outcomes;
+  };
   /** The bytes that each message has now. */
   const contents = () => messages.map((message) => [...new Set(message)]);
   return { runtime, messages, send, contents };
@@ -54,6 +55,6 @@ test('the memory of a write that has failed is not used again', async () => {
   const { send, contents } = setUp(() => {
     throw new Error('the log has failed');
   });
-  for (const byte of [1, 2]) await assert.rejects(send(byte), /the log has failed/);
+  for (const byte of [1, 2]) assert.deepEqual(await send(byte), ['the log has failed']);
   assert.deepEqual(contents(), [[1], [2]]);
 });

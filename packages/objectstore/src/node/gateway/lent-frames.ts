@@ -1,11 +1,13 @@
 /**
- * Carries the large requests of a gateway thread to a pipeline in shared memory, which is used
- * again. A new buffer for each would make the main thread mark its whole heap for every 8 MB.
+ * Carries the large batches of requests of a gateway thread to a pipeline in shared memory, which
+ * is used again. A new buffer for each would make the main thread mark its whole heap for every
+ * 8 MB.
  */
 import type { Runtime, Timer } from 'kontiki';
-import { copyInto, Loan, loanOf, MessagePool } from 'kontiki/internal';
+import { Loan, loanOf, MessagePool } from 'kontiki/internal';
 import { loopSize } from '../../common/loop-size.js';
 import { JOINED_BYTES } from '../../rpc/channel.js';
+import { joinInto } from './request-batches.js';
 
 const MIN_LENT_BYTES = loopSize(JOINED_BYTES, 1024);
 /** After a failure, Raft may never release a request. Its buffer is then left to the collector. */
@@ -14,7 +16,7 @@ export const LOAN_MS = 60_000;
 export interface Frame {
   readonly attached: Uint8Array;
   /** Set if the main thread must say when it no longer uses the bytes. */
-  readonly loanId?: number;
+  readonly loanId?: number | undefined;
 }
 
 /** The side of the gateway thread. */
@@ -29,11 +31,12 @@ export class LentFrames {
     this.#buffers = MessagePool.sharedPages(timers);
   }
 
-  /** The caller may change `message` once the frame is sent. */
-  frameOf(message: Uint8Array): Frame {
-    const bytes = message.length > MIN_LENT_BYTES ? this.#buffers.lend(message.length) : undefined;
-    if (bytes === undefined) return { attached: message };
-    copyInto(bytes, 0, message);
+  /** Copies the parts into one frame. */
+  frameOf(parts: readonly Uint8Array[]): Frame {
+    const length = parts.reduce((sum, part) => sum + part.length, 0);
+    const bytes = length > MIN_LENT_BYTES ? this.#buffers.lend(length) : undefined;
+    if (bytes === undefined) return { attached: Buffer.concat(parts, length) };
+    joinInto(bytes, parts);
     const loanId = ++this.#lastId;
     const timer = this.#timers.schedule(LOAN_MS, () => this.#lent.delete(loanId), true);
     this.#lent.set(loanId, { bytes, timer });

@@ -86,24 +86,32 @@ export interface OpenDraft extends DraftFile {
   readonly id: number;
 }
 
+/** Requests that follow each other in the attached bytes. */
+export interface JoinedWrites extends Bytes {
+  /** The offset at which each request ends. */
+  readonly ends: readonly number[];
+  /** The thread computes each `dataCrc`, so that the main thread reads none of those bytes. */
+  readonly dataCrcs: readonly number[];
+}
+
+/**
+ * What has become of a request to a pipeline. A number is the offset at which its response ends. A
+ * pair is the state machine's refusal, which is final. A text says why the leader has not decided,
+ * and null that this node is not the leader. The writer's Raft client repeats those two.
+ */
+export type Outcome = number | readonly [causeClass: string, causeMessage: string] | string | null;
+
 /** What the datanode of the main thread serves. Requests and responses are in their wire format. */
 export interface DatanodeApi {
   place(args: BlockRange): BlockPlace | undefined;
   read(args: BlockRange): Bytes;
   noteRead(args: { readonly bytes: number }): void;
-  /**
-   * WriteChunks that end at these offsets, each with all of a piece that goes into a pack. The
-   * thread computes each `dataCrc`, so that the main thread reads none of those bytes.
-   */
-  writePieces(
-    args: Bytes & { readonly ends: readonly number[]; readonly dataCrcs: readonly number[] },
-  ): {
-    readonly failures: readonly (ErrorRecord | null)[];
-  };
-  /** The reply of the pipeline's leader. Undefined unless this node leads it. */
+  /** WriteChunks, each with all of a piece that goes into a pack. */
+  writePieces(args: JoinedWrites): { readonly failures: readonly (ErrorRecord | null)[] };
+  /** Requests to one pipeline. The bytes of the result are the responses, one after the other. */
   submit(
-    args: Frame & { readonly group: string; readonly dataCrc: number },
-  ): (Bytes & { readonly logIndex: number; readonly commitIndexes: readonly number[] }) | undefined;
+    args: JoinedWrites & Frame & { readonly group: string },
+  ): Bytes & { readonly outcomes: readonly Outcome[] };
   leaderOf(args: { readonly group: string }): { readonly id: string | undefined };
   openStream(args: Bytes & { readonly group: string }): OpenDraft;
   openPiece(args: { readonly containerId: number; readonly localId: number }): OpenDraft;

@@ -2,20 +2,17 @@
 import type { RaftGroupId, Runtime, Timer } from 'kontiki';
 import { unlessAborted } from 'kontiki/internal';
 import { within } from '../../common/time.js';
-import { crc32c } from '../../model/crc.js';
 import { StoreError } from '../../model/errors.js';
-import { splitFrame } from '../../proto/datanode-request.js';
 import { type DatanodeRequest, type DatanodeResponse, Result } from '../../proto/datanode-types.js';
 import { isPackedPiece } from '../../rpc/datanode/packed-pieces.js';
 import type { LocalReply, LocalStream, WriteTarget } from '../../rpc/datanode/write-target.js';
 import { type DatanodeChannel, DraftWriter } from './draft-writer.js';
 import type { LentFrames } from './lent-frames.js';
 import { notStoredInTime, PieceBatches, type PieceBatchesOptions } from './piece-batches.js';
+import { PipelineBatches } from './pipeline-batches.js';
 import type { OpenDraft } from './protocol.js';
 import type { ThreadDrives } from './thread-drives.js';
 
-/** After this node has said that it does not lead a pipeline, it is not asked for this long. */
-const FOLLOWER_MS = 1000;
 /** Nothing tells a piece that the write of its block has failed, so it ends when it is idle. */
 const IDLE_PIECE_MS = 60_000;
 /** As long as a writer on the main thread waits for a segment. */
@@ -37,7 +34,7 @@ export class ThreadWrites implements WriteTarget {
   readonly nodeId: string;
   readonly #options: ThreadWritesOptions;
   readonly #batches: PieceBatches;
-  readonly #followed = new Set<string>();
+  readonly #pipelines: PipelineBatches;
   /** The pieces that wait for their next segments. */
   readonly #pieces = new Map<string, { readonly writer: DraftWriter; readonly timer: Timer }>();
 
@@ -45,21 +42,11 @@ export class ThreadWrites implements WriteTarget {
     this.nodeId = options.nodeId;
     this.#options = options;
     this.#batches = new PieceBatches({ ...options, timeoutMs: SEGMENT_TIMEOUT_MS });
+    this.#pipelines = new PipelineBatches(options);
   }
 
   submit({ uuid: group }: RaftGroupId, message: Uint8Array): Promise<LocalReply> | undefined {
-    if (this.#followed.has(group)) return undefined;
-    const { channel, runtime, frames } = this.#options;
-    const dataCrc = crc32c(splitFrame(message).data);
-    return channel.call('submit', { group, dataCrc, ...frames.frameOf(message) }).then((reply) => {
-      if (reply === undefined) {
-        this.#followed.add(group);
-        runtime.timers.schedule(FOLLOWER_MS, () => this.#followed.delete(group), true);
-        throw new StoreError('Unavailable', 'this node does not lead the pipeline');
-      }
-      const commitInfos = reply.commitIndexes.map((commitIndex) => ({ commitIndex }));
-      return { message: reply.attached, logIndex: reply.logIndex, commitInfos };
-    });
+    return this.#pipelines.submit(group, message);
   }
 
   async leaderOf({ uuid: group }: RaftGroupId): Promise<string | undefined> {

@@ -2,9 +2,9 @@ import type { RaftClientReply, RaftGroupId } from 'kontiki';
 import type { Chunk } from '../../model/checksums.js';
 
 /** What a writer needs of the reply of a pipeline's leader. */
-export interface LocalReply extends Pick<RaftClientReply, 'message' | 'logIndex'> {
+export interface LocalReply {
+  readonly message?: RaftClientReply['message'];
   readonly exception?: RaftClientReply['exception'];
-  readonly commitInfos: readonly { readonly commitIndex: number }[];
 }
 
 /** The bytes of one block, on their way into its file on this process's datanode. */
@@ -24,7 +24,10 @@ export interface WriteTarget {
   readonly nodeId: string;
   /** The pipeline's leader, as far as its member of that pipeline knows. */
   leaderOf(groupId: RaftGroupId): Promise<string | undefined>;
-  /** Undefined, or a rejection, unless it leads the pipeline. See `DatanodeRequest.dataCrc`. */
+  /**
+   * Undefined, or a rejection, unless it leads the pipeline. `message` is in use until the promise
+   * settles. See `DatanodeRequest.dataCrc`.
+   */
   submit(
     groupId: RaftGroupId,
     message: Uint8Array,
