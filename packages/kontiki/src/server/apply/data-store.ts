@@ -65,7 +65,9 @@ export class DataStore implements LogDataStore {
       throw new Error('data is written before the division has started');
     const loan = loanOf(entry.data)?.retain();
     const written = this.#calls.wait('dataApi.write', this.#api.write(entry, transaction));
-    return loan === undefined ? written : written.finally(() => loan.release());
+    const release = (): void => loan?.release();
+    if (loan !== undefined) written.then(release, release);
+    return written;
   }
 
   read(entry: LogEntry): Promise<Uint8Array> {

@@ -145,6 +145,23 @@ test('a failed data write fails the log and names the entry', async () => {
   await log.log.close();
 });
 
+test('an entry waits for its own data, although the data around it is written', async () => {
+  const store = new TestDataStore();
+  const log = await openAt(store);
+  let fail: (error: Error) => void = () => undefined;
+  store.write = async ({ index }) => {
+    if (index === 2) await new Promise((_resolve, reject) => (fail = reject));
+  };
+  const entries = [1, 2, 3].map((index) => entryOf(1, index, 20, DATA));
+  log.log.append(entries, 0);
+  for (let turn = 0; turn < 5; turn++) await new Promise((resolve) => setImmediate(resolve));
+  assert.deepEqual(store.calls, []);
+  fail(new Error('no space'));
+  await log.failed();
+  assert.equal(log.failures[0]?.entry?.index, 2);
+  await log.log.close();
+});
+
 test('a throw of the data write fails the append, and leaves the log usable', async () => {
   const store = new TestDataStore();
   const log = await openAt(store);

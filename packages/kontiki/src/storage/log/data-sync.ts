@@ -58,14 +58,19 @@ export class DataSync {
     if (this.#store === undefined) return undefined;
     if (!entry.hasData && !isDataStream) return undefined;
     const held = this.#held.at(-1);
-    const work =
+    const begun =
       held === undefined ? this.#begin(this.#store, entry) : this.#hold(held, this.#store, entry);
     let abandon = (): void => undefined;
-    const done = new Promise<{ readonly error: unknown } | undefined>((resolve) => {
+    const done: DataWork['done'] = new Promise((resolve) => {
       abandon = () => resolve(undefined);
-      Promise.resolve(work).then(abandon, (error: unknown) => resolve({ error }));
+      const succeed = (): void => {
+        work.hasSucceeded = true;
+        abandon();
+      };
+      Promise.resolve(begun).then(succeed, (error: unknown) => resolve({ error }));
     });
-    return { entry, done, abandon };
+    const work = { entry, done, abandon, hasSucceeded: false };
+    return work;
   }
 
   #begin(store: LogDataStore, entry: LogEntry): Promise<void> {
@@ -136,6 +141,8 @@ export class DataSync {
     const hasLink = (): boolean => batch.dataWork.some(({ entry }) => !entry.hasData);
     if (!this.#config.stateMachineDataSync && !hasLink()) return undefined;
     for (const work of batch.dataWork) {
+      // Writes that end together need only one timer.
+      if (work.hasSucceeded) continue;
       const failure = await this.#withinTime(work.done, `data of entry ${work.entry.index}`);
       if (failure !== undefined) return { error: failure.error, entry: work.entry };
     }

@@ -30,6 +30,7 @@ export interface DataWork {
   readonly entry: LogEntry;
   /** Resolves to undefined on success, or to the error. */
   readonly done: Promise<{ readonly error: unknown } | undefined>;
+  hasSucceeded: boolean;
   /** Stops waiting: the operation counts as done, whatever its result. */
   readonly abandon: () => void;
 }
