@@ -55,6 +55,8 @@ export interface RaftClientRequest {
   readonly routingTable: Uint8Array | undefined;
   /** Serialized SpanContextProto, as received. */
   readonly spanContext: Uint8Array | undefined;
+  /** Its sender in this process never uses these ids again. @internal */
+  readonly isNeverRetried?: true;
 }
 
 /** A server's commit index, as last gossiped. */

@@ -46,7 +46,9 @@ export class WriteCompletions {
       failure: failure === undefined ? undefined : this.#failureOf(failure),
     };
     const nowMs = this.#deps.nowMs();
-    const waiting = this.#deps.retryCache.complete(call.clientId, call.callId, result, nowMs);
+    const waiting = transaction.clientRequest?.isNeverRetried
+      ? undefined
+      : this.#deps.retryCache.complete(call.clientId, call.callId, result, nowMs);
     const own = this.#pending.get(entry.term, entry.index);
     if (own !== undefined) {
       this.#deps.meter.probe.applied(entry.index);

@@ -59,18 +59,21 @@ function leader(settings: Record<string, string> = {}) {
   const completions = new WriteCompletions(deps, writes.pending, {
     reply: (write, reply) => write.reply(reply),
   });
-  const submit = (callId: number): void =>
-    writes.submit(requestOf(callId), {
-      onReply: ({ logIndex, exception }) =>
-        void events.push(`${callId}: ${exception?.name ?? `at ${logIndex}`}`),
-      onFailure: ({ name }) => void events.push(`${callId}: ${name}`),
-    });
+  const submit = (callId: number, more = {}): void =>
+    writes.submit(
+      { ...requestOf(callId), ...more },
+      {
+        onReply: ({ logIndex, exception }) =>
+          void events.push(`${callId}: ${exception?.name ?? `at ${logIndex}`}`),
+        onFailure: ({ name }) => void events.push(`${callId}: ${name}`),
+      },
+    );
   const apply = (index: number): void => {
     const { transaction } = writes.pending.get(single.engine.currentTerm, index)!;
     const result = { message: undefined, failure: undefined };
     completions.completed(transaction.logEntry!, transaction, result);
   };
-  return { events, writes, submit, apply };
+  return { events, writes, submit, apply, retryCache: deps.retryCache };
 }
 
 test('the writes of one tick ask for one step, and reach the log in one batch', () => {
@@ -93,6 +96,15 @@ test('a retry shares the entry of its write, before and after that is applied', 
   writes.flush();
   assert.deepEqual(events.slice(1), ['append 1 true', '7: at 1', '7: at 1', '7: at 1']);
   assert.equal(writes.size, 0);
+});
+
+test('a write that is never retried gets its reply, and leaves nothing in the cache', () => {
+  const { events, writes, submit, apply, retryCache } = leader();
+  submit(7, { isNeverRetried: true });
+  writes.flush();
+  apply(1);
+  assert.deepEqual(events.slice(1), ['append 1 true', '7: at 1']);
+  assert.deepEqual(retryCache.statistics, { size: 0, hits: 0, misses: 0 });
 });
 
 test('a write above the limit is refused until an earlier one is applied', () => {

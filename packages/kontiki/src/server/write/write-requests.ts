@@ -120,7 +120,8 @@ export class WriteRequests {
       this.#refuseHere(request, sink, check);
       return;
     }
-    if (this.#isKnown(request, request, sink)) return;
+    const isCached = !request.isNeverRetried;
+    if (isCached && this.#isKnown(request, request, sink)) return;
     let logged = request;
     try {
       if (request.type.kind === 'forward') logged = forwardedRequest(request);
@@ -139,7 +140,7 @@ export class WriteRequests {
     const transaction = Transaction.ofRequest(engine.role, logged);
     const waiting = this.#waitFor(request, sink);
     const write = new PendingWrite(request, logged, transaction, sink, waiting);
-    retryCache.setPending(request.clientId.bytes, request.callId, write);
+    if (isCached) retryCache.setPending(request.clientId.bytes, request.callId, write);
     if (logged !== request) retryCache.setPending(logged.clientId.bytes, logged.callId, write);
     this.#start(write);
   }

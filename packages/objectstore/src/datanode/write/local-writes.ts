@@ -71,6 +71,8 @@ export class LocalWrites implements WriteTarget {
       slidingWindowEntry: undefined,
       routingTable: undefined,
       spanContext: undefined,
+      // A writer repeats a request through its Raft client, which has other ids.
+      isNeverRetried: true,
       dataCrc,
     };
     return division.submitClientRequest(request);
