@@ -13,6 +13,7 @@ import type {
   BlockRange,
   LocalBlocks,
   PlacedBlock,
+  StoredRef,
 } from '../../rpc/datanode/local-blocks.js';
 import type { ReadSource } from '../../rpc/datanode/read-connections.js';
 import { refusalOf } from '../../rpc/datanode/read-errors.js';
@@ -99,14 +100,16 @@ export class LocalReads implements ReadSource, LocalBlocks {
 
   async placesOf(whole: BlockRef): Promise<PlacedBlock[]> {
     if (this.#options.signal.aborted) return [];
-    const parts = this.#deps.requests.partsOf(whole).map(async (block): Promise<PlacedBlock[]> => {
-      const place = await this.#place({ block, start: 0, end: block.length }).catch((error) => {
+    const parts = this.#deps.requests.partsOf(whole);
+    const places = parts.map((block) => this.#place({ block, start: 0, end: block.length }));
+    const placed: PlacedBlock[] = [];
+    for (const [n, found] of (await Promise.allSettled(places)).entries()) {
+      if (found.status === 'rejected') {
         // The reader asks for the places that it lacks, and then gets this failure.
-        if (!isStoreError(error)) throw error;
-      });
-      return place === undefined ? [] : [[block, place]];
-    });
-    return (await Promise.all(parts)).flat();
+        if (!isStoreError(found.reason)) throw found.reason;
+      } else if (found.value !== undefined) placed.push([parts[n] as StoredRef, found.value]);
+    }
+    return placed;
   }
 
   async read({ block, start, end }: BlockRange): Promise<Uint8Array> {

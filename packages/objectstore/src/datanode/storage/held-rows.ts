@@ -5,10 +5,9 @@
 import { loopSize } from '../../common/loop-size.js';
 import type { Database } from '../../db/database.js';
 import { numberKey, numberOfKey } from '../../db/keys.js';
-import { loadMany } from '../../db/load-many.js';
+import { readEach } from '../../db/load-many.js';
 import type { Table, Transaction } from '../../db/types.js';
 import { assertRule } from '../../model/rules.js';
-import { keyOf } from './rows.js';
 
 const PAGE_ROWS = loopSize(1024, 3);
 /** In place of a row of which only the existence is kept. */
@@ -18,7 +17,8 @@ const STORED = Symbol('stored');
 export class HeldRows<Row> {
   readonly #index: Database;
   readonly #table: Table<Row>;
-  readonly #containerId: number;
+  /** The start of the keys of the container's rows. */
+  readonly #prefix: string;
   #resident: Map<number, Row | typeof STORED> | undefined;
   #keeps: 'rows' | 'ids' = 'rows';
   /** What each running `hold` has loaded, or has seen change. */
@@ -27,7 +27,7 @@ export class HeldRows<Row> {
   constructor(index: Database, table: Table<Row>, containerId: number) {
     this.#index = index;
     this.#table = table;
-    this.#containerId = containerId;
+    this.#prefix = numberKey(containerId);
   }
 
   /** Keeps all rows from now on, or their ids. `loadResident` adds those that exist already. */
@@ -38,7 +38,7 @@ export class HeldRows<Row> {
 
   /** Before the container is used. */
   async loadResident(): Promise<void> {
-    const prefix = numberKey(this.#containerId);
+    const prefix = this.#prefix;
     for await (const page of this.#index.pages(this.#table, { prefix }, PAGE_ROWS)) {
       for (const [key, row] of page) this.#keep(numberOfKey(key, prefix.length), row);
     }
@@ -65,8 +65,8 @@ export class HeldRows<Row> {
   }
 
   set(tx: Transaction, id: number, row: Row | undefined): void {
-    if (row === undefined) tx.delete(this.#table, keyOf(this.#containerId, id));
-    else tx.put(this.#table, keyOf(this.#containerId, id), row);
+    if (row === undefined) tx.delete(this.#table, this.#keyOf(id));
+    else tx.put(this.#table, this.#keyOf(id), row);
     this.#keep(id, row);
     for (const held of this.#holds) held.set(id, row);
   }
@@ -81,13 +81,21 @@ export class HeldRows<Row> {
     }
     this.#holds.push(held);
     try {
-      const keys = missing.map((id) => keyOf(this.#containerId, id));
-      const rows = keys.length === 0 ? [] : await loadMany(this.#index, this.#table, keys);
-      for (const [n, id] of missing.entries()) if (!held.has(id)) held.set(id, rows[n]);
-      return await body();
+      if (missing.length > 0) {
+        const load = (id: number) => this.#index.load(this.#table, this.#keyOf(id));
+        const [first] = missing as [number];
+        const rows = missing.length === 1 ? [await load(first)] : await readEach(missing, load);
+        for (const [n, id] of missing.entries()) if (!held.has(id)) held.set(id, rows[n]);
+      }
+      const result = body();
+      return (result instanceof Promise ? await result : result) as Awaited<Result>;
     } finally {
       this.#holds = this.#holds.filter((other) => other !== held);
     }
+  }
+
+  #keyOf(id: number): string {
+    return this.#prefix + numberKey(id);
   }
 
   #isResident(id: number): boolean {
