@@ -122,14 +122,15 @@ export function writeWhole(writer: WireWriter, field: number, whole: WholeBlock)
 }
 
 export function readWhole(reader: WireReader): WholeBlock {
-  const whole = { length: 0, digest: 0 };
+  let length = 0;
+  let digest = 0;
   const chunks: Chunk[] = [];
   for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (field === 1) whole.length = reader.number();
-    else if (field === 2) whole.digest = reader.number();
+    if (field === 1) length = reader.number();
+    else if (field === 2) digest = reader.number();
     else if (field === 3) chunks.push(readChunk(reader.message()));
   }
-  return chunks.length === 0 ? whole : { ...whole, chunks };
+  return chunks.length === 0 ? { length, digest } : { length, digest, chunks };
 }
 
 /** The nested message with this field number. */

@@ -208,7 +208,7 @@ const OUT_OF_REACH: readonly Exception[] = [
     test: ['db/flushes.test.ts', 'a database without rows'],
   },
   {
-    mutant: 'sync datanode/write/entry-data.ts #store:',
+    mutant: 'sync datanode/write/entry-data.ts #storeChunk:',
     reason: "Only Ozone's clients write chunks without checksums.",
     test: ['datanode/guards.io.test.ts', 'without a checksum'],
   },

@@ -9,6 +9,7 @@
  */
 
 import type { TermIndex } from 'kontiki';
+import { crc32c as crc32cOfRange } from 'kontiki/internal';
 import { crc32c } from '../../model/crc.js';
 import type { PackPosition } from './rows.js';
 
@@ -27,6 +28,9 @@ export interface FoundRecord extends TermIndex {
   readonly isDoubtful: boolean;
 }
 
+/** For so few bytes, a call of the native checksum costs more than the work. */
+const crcOfHeader = (header: Buffer): number => crc32cOfRange(header, 0, HEADER_CRC_AT);
+
 export function headerOf(
   localId: number,
   data: Uint8Array,
@@ -39,7 +43,7 @@ export function headerOf(
   header.writeUInt32BE((entry?.term ?? 0) >>> 0, 16);
   header.writeUInt32BE(data.length, LENGTH_AT);
   header.writeUInt32BE(dataCrc, DATA_CRC_AT);
-  header.writeUInt32BE(crc32c(header.subarray(0, HEADER_CRC_AT)), HEADER_CRC_AT);
+  header.writeUInt32BE(crcOfHeader(header), HEADER_CRC_AT);
   return header;
 }
 
@@ -81,7 +85,7 @@ export function recordBytesOf(start: Buffer): number | undefined {
 }
 
 const matchesCrc = (header: Buffer): boolean =>
-  crc32c(header.subarray(0, HEADER_CRC_AT)) === header.readUInt32BE(HEADER_CRC_AT);
+  crcOfHeader(header) === header.readUInt32BE(HEADER_CRC_AT);
 
 /** Two valid headers differ in at least six bits, so this cannot turn one into another. */
 function corrected(bytes: Buffer, at: number): Buffer | undefined {

@@ -108,12 +108,11 @@ export function verifyTrailer(shard: Shard, localId: number, bytes: Buffer): Blo
 export function indexed(piece: Block, trailer: Uint8Array | undefined): Block {
   const chunk = trailer && detachableOf(piece);
   if (trailer === undefined || chunk === undefined) return piece;
-  return {
-    ...piece,
+  return Object.assign({}, piece, {
     chunks: [joinChecksums(chunk, BYTES_PER_ROW_CHECKSUM)],
     whole: piece.whole && { ...piece.whole, chunks: undefined },
-    trailer: [trailer.length, crc32(trailer)],
-  };
+    trailer: [trailer.length, crc32(trailer)] as const,
+  });
 }
 
 /** The trailer as a range beyond the end of its piece, which is read and verified like a chunk. */

@@ -12,6 +12,7 @@ import type { Environment } from '../environment.js';
 import { readLogged } from '../storage/block-reader.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
+import type { OpenBlock } from '../storage/open-block.js';
 import { LogOrder } from './log-order.js';
 
 /**
@@ -134,31 +135,32 @@ export class EntryData {
     for (const controller of this.#fetching.keys()) controller.abort(this.#stopReason);
   }
 
-  async #store(
+  #store(
     container: Container,
     entry: LogEntry,
     request: DatanodeRequest,
     intact: Uint8Array | undefined,
-  ): Promise<void> {
+  ): Promise<unknown> | undefined {
     const { localId, dataCrc } = request;
     const chunk = request.chunk as Chunk;
     const found = container.find(localId);
-    if (found === 'deleted' || chunk.offset < (found?.length ?? 0)) return;
+    if (found === 'deleted' || chunk.offset < (found?.length ?? 0)) return undefined;
     const { disk } = container;
     if (disk?.isExhausted === true) throw new NoSpaceError(`the disk ${disk.path} is full`);
-    let data = intact;
     disk?.consume(chunk.length);
     this.#deps.environment.metrics.written.increment(chunk.length);
-    if (request.command === Command.PutSmallFile) {
-      data ??= await this.#fetcher(container, entry, localId)(chunk);
-      if (data !== undefined)
-        await container.packs.append({ localId, chunk, data, dataCrc, entry });
-    } else if (data !== undefined) {
-      const block = container.openBlock(localId);
-      await block.write(chunk, data);
-      // Its PutBlock could not tell whether a power failure has lost it.
-      if (chunk.checksumType === ChecksumType.NONE) await block.sync();
+    if (request.command !== Command.PutSmallFile) {
+      return intact && this.#storeChunk(container.openBlock(localId), chunk, intact);
     }
+    const append = (data: Uint8Array | undefined) =>
+      data && container.packs.append({ localId, chunk, data, dataCrc, entry });
+    return intact ? append(intact) : this.#fetcher(container, entry, localId)(chunk).then(append);
+  }
+
+  async #storeChunk(block: OpenBlock, chunk: Chunk, data: Uint8Array): Promise<void> {
+    await block.write(chunk, data);
+    // Its PutBlock could not tell whether a power failure has lost it.
+    if (chunk.checksumType === ChecksumType.NONE) await block.sync();
   }
 
   async #commit(container: Container, entry: LogEntry, request: DatanodeRequest): Promise<void> {
