@@ -22,11 +22,13 @@ import type { Environment } from '../environment.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
 import { type NewRecord, packBytesForPieces } from '../storage/packs.js';
-import { type Block, createPiece } from '../storage/rows.js';
+import { type Block, createPiece, type PackPosition } from '../storage/rows.js';
 import { encodeTrailer, indexed, mayWriteTrailers } from '../storage/trailers.js';
 
 const NO_BYTES = new Uint8Array(0);
 const NO_CHUNK = chunkOf(0, NO_BYTES);
+
+type Segment = Pick<NewRecord, 'chunk' | 'data'>;
 
 export class ShardWrites {
   readonly #environment: Environment;
@@ -54,20 +56,18 @@ export class ShardWrites {
   }
 
   /** Stores a segment of a piece. If the request has `whole`, the piece is durable afterwards. */
-  async write(request: DatanodeRequest, isVerified: boolean): Promise<void> {
-    const container = this.admit(request, (shard) => checkRequest(request, shard, isVerified));
-    await this.#track(container, this.#write(container, request));
+  write(request: DatanodeRequest, isVerified: boolean): Promise<void> {
+    const check = (shard: ShardOf): void => checkRequest(request, shard, isVerified);
+    return this.#track(request, check, (container) => this.#write(container, request));
   }
 
   /** Commits a piece that another thread has written, once `adopt` has given its file its name. */
-  async commitDraft(request: DatanodeRequest, adopt: () => Promise<void>): Promise<void> {
-    const end = lengthOf(request.chunks);
-    const container = this.admit(request, (shard) => checkPiece(request, shard, end));
-    const commit = async (): Promise<void> => {
+  commitDraft(request: DatanodeRequest, adopt: () => Promise<void>): Promise<void> {
+    const check = (shard: ShardOf): void => checkPiece(request, shard, lengthOf(request.chunks));
+    return this.#track(request, check, async (container) => {
       await adopt();
       await this.#commitFile(container, request);
-    };
-    await this.#track(container, commit());
+    });
   }
 
   /** Throws unless the shard takes this piece. */
@@ -83,7 +83,14 @@ export class ShardWrites {
     return container;
   }
 
-  async #track(container: Container, written: Promise<void>): Promise<void> {
+  /** Admits a write, and has the close of its shard wait for it. */
+  async #track(
+    request: DatanodeRequest,
+    check: (shard: ShardOf) => void,
+    write: (container: Container) => Promise<void>,
+  ): Promise<void> {
+    const container = this.admit(request, check);
+    const written = write(container);
     container.pieceWrites.add(written);
     try {
       await written;
@@ -101,22 +108,25 @@ export class ShardWrites {
     throw notOpen(request, `has committed or deleted the block ${request.localId}`);
   }
 
-  async #write(container: Container, request: DatanodeRequest): Promise<void> {
-    const { localId, chunk = NO_CHUNK, whole } = request;
+  #write(container: Container, request: DatanodeRequest): Promise<void> {
+    const { chunk = NO_CHUNK } = request;
     const data = (request.chunk && request.data) ?? NO_BYTES;
     container.disk?.consume(data.length);
     this.#environment.metrics.written.increment(data.length);
-    if (isPackedPiece(request, packBytesForPieces(this.#environment))) {
-      return await this.#commitRecord(container, request, { chunk, data });
-    }
-    await container.openBlock(localId).write(chunk, data);
-    if (whole !== undefined) await this.#commitFile(container, request);
+    return isPackedPiece(request, packBytesForPieces(this.#environment))
+      ? this.#commitRecord(container, request, { chunk, data })
+      : this.#writeSegment(container, request, { chunk, data });
+  }
+
+  async #writeSegment(container: Container, request: DatanodeRequest, { chunk, data }: Segment) {
+    await container.openBlock(request.localId).write(chunk, data);
+    if (request.whole !== undefined) await this.#commitFile(container, request);
   }
 
   async #commitRecord(
     container: Container,
     request: DatanodeRequest,
-    { chunk, data }: Pick<NewRecord, 'chunk' | 'data'>,
+    { chunk, data }: Segment,
   ): Promise<void> {
     const { localId, dataCrc } = request;
     const piece = pieceOf(request);
@@ -137,7 +147,7 @@ export class ShardWrites {
         trailer,
         entry,
       });
-      const stored = data.length === 0 ? piece : indexed({ ...piece, record }, trailer);
+      const stored = data.length === 0 ? piece : indexed(pieceOf(request, record), trailer);
       committed = this.#commit(container, request, stored, trailer !== undefined, record[0]);
     } finally {
       container.packs.staged.delete(entry.index);
@@ -194,8 +204,8 @@ export class ShardWrites {
     const commitSequenceId = Math.max(container.row.commitSequenceId, localId);
     const from = pack ?? container.row.unindexedFrom ?? 0;
     const addRow = (tx: Transaction): void => {
-      container.replace(tx, localId, [undefined, block]);
-      container.recordPiece(tx, commitSequenceId, mayWriteTrailers(tx) ? from : undefined);
+      const unindexedFrom = mayWriteTrailers(tx) ? from : undefined;
+      container.addCommitted(tx, block, { commitSequenceId, unindexedFrom });
     };
     const isRepeatable = hasTrailer && this.#recoverable.has(container);
     index.write(addRow, { isRepeatable });
@@ -204,8 +214,8 @@ export class ShardWrites {
   }
 }
 
-function pieceOf({ localId, chunks, whole }: DatanodeRequest): Block {
-  return createPiece(localId, chunks, whole);
+function pieceOf({ localId, chunks, whole }: DatanodeRequest, record?: PackPosition): Block {
+  return createPiece(localId, chunks, whole, record);
 }
 
 function checkRequest(request: DatanodeRequest, shard: ShardOf, isVerified: boolean): void {

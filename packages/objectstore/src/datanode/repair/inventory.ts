@@ -20,7 +20,7 @@ import { onEachDrive } from '../storage/by-drive.js';
 import type { Container } from '../storage/container.js';
 import type { ContainerSet } from '../storage/container-set.js';
 import { Rotation } from '../storage/rotation.js';
-import { storedBytesOf } from '../storage/rows.js';
+import { type Block, extentOf, fromBlockRow, storedBytesOf, TOMBSTONE } from '../storage/rows.js';
 
 /** The pause after a pass is `pauseRatio` times its duration, and at least `minPauseMs`. */
 const WHEN_ASKED = { minPauseMs: 3000, pauseRatio: 20 };
@@ -158,27 +158,38 @@ export class Inventory {
   }
 
   async #examine(container: Container): Promise<void> {
-    const environment = this.#environment;
     const { row } = container;
     const sizes = new Map<string, number>();
-    for await (const block of container.blocks()) {
-      if (!container.isReplica || container.isCorrupt) return;
-      if (block.record === undefined && block.length === 0) continue;
-      const [path, offset] = placeOf(container, block);
-      const size = sizes.get(path) ?? (await this.#sizeOf(path));
-      sizes.set(path, size);
-      if (size >= offset + storedBytesOf(block)) continue;
-      // A deletion or a compaction may explain the size, so the end of the block is read, which
-      // marks the container if it fails. An open descriptor would hide that its file is gone.
-      environment.files.forgetDirectory(container.directory);
-      const end = storedSlicesOf(block, block.length - 1);
-      const failure = await verifyBlock(environment, container, block, end);
-      if (failure?.reason === 'Corrupt') this.#lacking.add(container);
+    for await (const page of container.rowPages()) {
+      for (const [localId, stored] of page) {
+        this.#environment.signal.throwIfAborted();
+        if (stored === TOMBSTONE) continue;
+        if (!container.isReplica || container.isCorrupt) return;
+        const block = extentOf(localId, stored);
+        if (block.record === undefined && block.length === 0) continue;
+        const [path, offset] = placeOf(container, block);
+        const size = sizes.get(path) ?? (await this.#sizeOf(path));
+        sizes.set(path, size);
+        if (size >= offset + storedBytesOf(block)) continue;
+        await this.#readEnd(container, fromBlockRow(localId, stored));
+      }
     }
     this.#examined.add(container);
     const fileSum = fileSumOf([...sizes.keys()].map((path) => basename(path)));
     const isUnchanged = container.isReplica && container.row === row;
     if (isUnchanged && fileSum !== row.fileSum) container.recordFiles({ fileSum });
+  }
+
+  /**
+   * For a block whose file is too short. A deletion or a compaction may explain the size, so the
+   * end of the block is read, which marks the container if it fails.
+   */
+  async #readEnd(container: Container, block: Block): Promise<void> {
+    // An open descriptor would hide that its file is gone.
+    this.#environment.files.forgetDirectory(container.directory);
+    const end = storedSlicesOf(block, block.length - 1);
+    const failure = await verifyBlock(this.#environment, container, block, end);
+    if (failure?.reason === 'Corrupt') this.#lacking.add(container);
   }
 
   /** Zero for a file that is missing, or that its disk cannot describe. */

@@ -255,7 +255,7 @@ async function reconcile(
       const after = block.record === undefined && !hasFile && !isUnread ? undefined : block;
       stored = {
         ...stored,
-        ...replaceBlock(tx, { ...rows, row: stored }, localId, [undefined, after]),
+        ...replaceBlock(tx, rows, stored, localId, [undefined, after]),
       };
     }
     tx.put(CONTAINERS, prefix, stored);

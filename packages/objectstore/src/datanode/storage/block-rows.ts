@@ -44,7 +44,8 @@ export function fileSumOf(names: Iterable<string>): number {
 /** Stores the block's row and the live bytes of its packs. The caller stores the new totals. */
 export function replaceBlock(
   tx: Transaction,
-  { blocks, packs, row }: ContainerRows & { readonly row: ContainerRow },
+  { blocks, packs }: ContainerRows,
+  row: ContainerRow,
   localId: number,
   [before, after]: readonly [Found, Found],
 ): Totals {

@@ -15,13 +15,7 @@ import { assertRule } from '../../model/rules.js';
 import type { ReplicaReport } from '../../rpc/api/heartbeat-api.js';
 import type { Disk } from '../disk/disk.js';
 import type { Environment } from '../environment.js';
-import {
-  CONTAINERS,
-  type ContainerRow,
-  FILE_TOTALS_LEVEL,
-  originOf,
-  type PackPosition,
-} from './rows.js';
+import { CONTAINERS, type ContainerRow, FILE_TOTALS_LEVEL, originOf } from './rows.js';
 
 const EMPTIED_LEVEL = 4;
 
@@ -165,14 +159,9 @@ export abstract class ContainerState {
     this.#write({ ...this.#row, origin });
   }
 
-  /** Records the log entry of a commit, and the first pack record that a start must look at. */
-  recordCommit(tx: Transaction, commitSequenceId: number, from?: PackPosition): void {
-    this.update({ commitSequenceId, recoverFrom: from ?? this.#row.recoverFrom }, tx);
-  }
-
-  /** The same for a piece. From then on, a start looks for pieces from the pack `from` on. */
-  recordPiece(tx: Transaction, commitSequenceId: number, from: number | undefined): void {
-    this.update({ commitSequenceId, unindexedFrom: from }, tx);
+  /** Records the log entry of a commit, or the id of a piece. */
+  recordCommit(tx: Transaction, commitSequenceId: number): void {
+    this.update({ commitSequenceId }, tx);
   }
 
   /** No leader admits a further write to the block (spec: O-63). */
@@ -333,7 +322,8 @@ export abstract class ContainerState {
   protected abstract onPlaced(): void;
 
   protected update(change: Partial<ContainerRow>, tx?: Transaction): void {
-    this.#write({ ...this.#row, ...change }, tx);
+    // A spread would give each row a hidden class of its own.
+    this.#write(Object.assign({}, this.#row, change), tx);
   }
 
   #write(row: ContainerRow, tx?: Transaction): void {

@@ -27,6 +27,9 @@ export interface ContainerListener {
   syncLater(container: Container, path: string | undefined): void;
 }
 
+/** The number of a commit, and where a startup must look for the records of later ones. */
+type Commit = Pick<ContainerRow, 'commitSequenceId' | 'recoverFrom' | 'unindexedFrom'>;
+
 const PAGE_ROWS = loopSize(256, 3);
 
 /** The SCM closes a container by its live blocks, which may stay few while keys are overwritten. */
@@ -60,6 +63,8 @@ export class Container extends ContainerState {
   #maintenance: { readonly turns: Semaphore; users: number } | undefined;
   #inFlight: InFlight | undefined;
   #packs: Packs | undefined;
+  /** False while it is certain that there are none, because this process has seen every row. */
+  #mayHaveTombstones = true;
   /** Present while it is open, and while a step holds some of its rows. */
   #held: { readonly rows: ContainerRows; users: number } | undefined;
 
@@ -72,6 +77,7 @@ export class Container extends ContainerState {
     super(environment, id, row);
     this.#listener = listener;
     if (row.state !== 'open') return;
+    this.#mayHaveTombstones = false;
     this.#held = { rows: this.#rows, users: 0 };
     // A piece never grows, so its write asks only whether its id is taken.
     this.#rows.blocks.beginResidence(row.shard === undefined ? 'rows' : 'ids');
@@ -80,6 +86,7 @@ export class Container extends ContainerState {
 
   /** At a start, before anything uses it. A start closes each shard, which then needs no rows. */
   async loadIfOpen(): Promise<void> {
+    this.#mayHaveTombstones = true;
     for (const rows of Object.values(this.#rows)) {
       if (this.row.state === 'open' && this.row.shard === undefined) await rows.loadResident();
       else rows.endResidence();
@@ -237,25 +244,38 @@ export class Container extends ContainerState {
 
   /** Its blocks with local ids from `from` to `to`. A row may be outdated when it is used. */
   async *blocks(from = 0, to = Number.POSITIVE_INFINITY): AsyncGenerator<Block, void> {
-    const { index, signal } = this.environment;
-    const range = { prefix: numberKey(this.id), from: keyOf(this.id, from) };
-    for await (const page of index.pages(BLOCKS, range, PAGE_ROWS)) {
-      for (const [key, row] of page) {
-        const localId = numberOfKey(key, range.prefix.length);
+    for await (const page of this.rowPages(from)) {
+      for (const [localId, row] of page) {
         if (localId > to) return;
-        signal.throwIfAborted();
+        this.environment.signal.throwIfAborted();
         if (row !== TOMBSTONE) yield fromBlockRow(localId, row);
       }
     }
   }
 
+  /** The rows behind `blocks`, with the tombstones, for a scan that decodes few of them. */
+  async *rowPages(from = 0) {
+    const range = { prefix: numberKey(this.id), from: keyOf(this.id, from) };
+    for await (const page of this.environment.index.pages(BLOCKS, range, PAGE_ROWS)) {
+      yield page.map(([key, row]) => [numberOfKey(key, range.prefix.length), row] as const);
+    }
+  }
+
   /** Replaces what `find` has just returned for a local id, and keeps the totals. */
   replace(tx: Transaction, localId: number, change: readonly [before: Found, after: Found]): void {
-    this.update(replaceBlock(tx, { ...this.#rows, row: this.row }, localId, change), tx);
+    this.#mayHaveTombstones ||= change[1] === 'deleted';
+    this.update(replaceBlock(tx, this.#rows, this.row, localId, change), tx);
+  }
+
+  /** Adds a block that has no row, and records its commit in the same change of the totals. */
+  addCommitted(tx: Transaction, block: Block, commit: Commit): void {
+    const totals = replaceBlock(tx, this.#rows, this.row, block.localId, [undefined, block]);
+    this.update(Object.assign(totals, commit), tx);
   }
 
   /** Deletes the rows of its blocks and packs, or only the tombstones. */
   async clearRows(which: 'all' | 'tombstones'): Promise<void> {
+    if (which === 'tombstones' && !this.#mayHaveTombstones) return;
     const { index, signal } = this.environment;
     const prefix = numberKey(this.id);
     const tables: Table<unknown>[] = which === 'all' ? [BLOCKS, PACKS] : [BLOCKS];

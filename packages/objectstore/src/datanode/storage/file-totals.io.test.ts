@@ -36,7 +36,7 @@ async function fill(t: TestContext, cluster: Datanodes, sizes: readonly number[]
 /** The findings after a restart, and how often the rows of a container were read for them. */
 async function restart(t: TestContext, node: TestNode) {
   await node.stop();
-  const { mock } = t.mock.method(Container.prototype, 'blocks');
+  const { mock } = t.mock.method(Container.prototype, 'rowPages');
   await node.start();
   const codes = async () => (await node.role!.findings()).map(({ code }) => code);
   await until('the inventory', async () => !(await codes()).includes('FilesUnchecked'));

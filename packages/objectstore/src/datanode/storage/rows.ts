@@ -166,6 +166,8 @@ export interface Block extends BlockData {
   readonly trailer?: TrailerRef | undefined;
 }
 
+export type Extent = Pick<Block, 'localId' | 'record' | 'length' | 'trailer'>;
+
 /** A block, `deleted` while its tombstone exists, or undefined. */
 export type Found = Block | 'deleted' | undefined;
 
@@ -183,13 +185,18 @@ export function createBlock(
 }
 
 /** All pieces have one shape. Adding a field to a copy of an object is slow. */
-export function createPiece(localId: number, chunks: readonly Chunk[], whole?: WholeBlock): Block {
+export function createPiece(
+  localId: number,
+  chunks: readonly Chunk[],
+  whole?: WholeBlock,
+  record?: PackPosition,
+): Block {
   const [commitSequenceId, length] = [CODED_COMMIT, lengthOf(chunks)];
-  return { localId, commitSequenceId, chunks, length, record: undefined, whole };
+  return { localId, commitSequenceId, chunks, length, record, whole };
 }
 
 /** The bytes that a row relies on: those of its block, and its trailer. */
-export const storedBytesOf = ({ length, trailer }: Block): number => length + (trailer?.[0] ?? 0);
+export const storedBytesOf = ({ length, trailer }: Extent): number => length + (trailer?.[0] ?? 0);
 
 /** What a block says of itself, and a piece of its block. */
 export function wholeOf({ whole, chunks }: BlockData): WholeBlock {
@@ -227,9 +234,24 @@ export function toBlockRow({ commitSequenceId, chunks, record, whole, trailer }:
 
 export function fromBlockRow(localId: number, row: BlockRow): Block {
   const [commitSequenceId, rows, record, whole, trailer] = row;
-  const block = createBlock(localId, commitSequenceId, fromChunkRows(rows), record ?? undefined);
-  if (whole === undefined) return block;
+  const chunks = fromChunkRows(rows);
+  if (whole === undefined) {
+    return createBlock(localId, commitSequenceId, chunks, record ?? undefined);
+  }
   const [length, digest, original] = whole;
-  const chunks = original.length === 0 ? undefined : fromChunkRows(original);
-  return { whole: { length, digest, chunks }, trailer, ...block };
+  return {
+    localId,
+    commitSequenceId,
+    chunks,
+    length: lengthOf(chunks),
+    record: record ?? undefined,
+    whole: { length, digest, chunks: original.length === 0 ? undefined : fromChunkRows(original) },
+    trailer,
+  };
+}
+
+/** Where the bytes of a block are. Unlike `fromBlockRow`, this decodes no checksums. */
+export function extentOf(localId: number, [, rows, record, , trailer]: BlockRow): Extent {
+  const length = rows.reduce((sum, [bytes]) => sum + bytes, 0);
+  return { localId, record: record ?? undefined, length, trailer };
 }

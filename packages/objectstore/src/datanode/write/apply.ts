@@ -161,8 +161,7 @@ export class Applier {
     { term, index: commitSequenceId }: TermIndex,
   ): DatanodeResponse {
     const { localId, chunks } = request;
-    const staged = container.packs.staged.get(commitSequenceId);
-    container.packs.staged.delete(commitSequenceId);
+    const staged = container.packs.staged.delete(commitSequenceId);
     container.proposed.delete(localId);
     const found = container.find(localId);
     if (found !== undefined) {
@@ -180,8 +179,8 @@ export class Applier {
       container.syncLater(container.packs.pathOf(record[0]));
     }
     const block = createBlock(localId, commitSequenceId, chunks, record);
-    container.replace(tx, localId, [undefined, block]);
-    container.recordCommit(tx, commitSequenceId, container.packs.firstStaged ?? record);
+    const recoverFrom = container.packs.firstStaged ?? record ?? container.row.recoverFrom;
+    container.addCommitted(tx, block, { commitSequenceId, recoverFrom });
     return { result: Result.SUCCESS, committed: block };
   }
 }
