@@ -12,11 +12,14 @@ import {
   type RequestCredentials,
   signatureMismatch,
 } from './credentials.js';
+import { HmacKey } from './hmac-key.js';
 
 export const ALGORITHM = 'AWS4-HMAC-SHA256';
 const EMPTY_SHA256 = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855';
 const MAX_EXPIRES_SECONDS = 604_800;
 const MAX_CACHED_KEYS = 1024;
+const MAX_CACHED_SIGNER_LENGTH = 1024;
+const SIGNATURE_LENGTH = 64;
 
 export interface Credential {
   readonly accessKeyId: string;
@@ -24,10 +27,18 @@ export interface Credential {
   readonly scope: string;
 }
 
+/** The list of the signed headers, as it was sent and as its names. */
+interface SignedHeaders {
+  readonly text: string;
+  readonly names: readonly string[];
+}
+
+const signedHeadersOf = (text: string): SignedHeaders => ({ text, names: text.split(';') });
+
 interface Signed extends Credential {
   /** As in `20240131T235959Z`. */
   readonly time: string;
-  readonly signedHeaders: string;
+  readonly signedHeaders: SignedHeaders;
   readonly payloadHash: string;
   readonly signature: string;
 }
@@ -42,19 +53,20 @@ export function parseCredential(text: string | undefined, service = 's3'): Crede
     : { accessKeyId: match[1] ?? '', scope: match[2] ?? '' };
 }
 
-const signingKeys = new Map<string, Buffer>();
+const signingKeys = new Map<string, HmacKey>();
 
 /** The signature in hex. */
 export function signV4(secret: string, scope: string, text: string): string {
   const name = `${scope}/${secret}`;
   let key = signingKeys.get(name);
   if (key === undefined) {
-    key = Buffer.from(`AWS4${secret}`);
-    for (const part of scope.split('/')) key = createHmac('sha256', key).update(part).digest();
+    let bytes: Buffer = Buffer.from(`AWS4${secret}`);
+    for (const part of scope.split('/')) bytes = createHmac('sha256', bytes).update(part).digest();
+    key = new HmacKey(bytes);
     if (signingKeys.size >= MAX_CACHED_KEYS) signingKeys.clear();
     signingKeys.set(name, key);
   }
-  return createHmac('sha256', key).update(text).digest('hex');
+  return key.sign(text);
 }
 
 /** Most requests have the time of the one before. */
@@ -69,6 +81,33 @@ export function parseTime(time: string): number | undefined {
   return timeMs;
 }
 
+/** What an Authorization header says besides the signature. A missing or bad part is undefined. */
+interface Signer {
+  readonly service: string;
+  readonly credential: Credential | undefined;
+  readonly signedHeaders: SignedHeaders | undefined;
+}
+
+/** By the header without its signature. A client sends the same few texts for a whole day. */
+const signers = new Map<string, Signer>();
+
+function signerOf(authorization: string, service: string): Signer {
+  const endsInSignature = /[ ,]Signature=[0-9a-f]{64}$/.test(authorization);
+  const text = endsInSignature ? authorization.slice(0, -SIGNATURE_LENGTH) : authorization;
+  const known = signers.get(text);
+  if (known?.service === service) return known;
+  const credential = /[ ,]Credential=([^,]{1,400}\/aws4_request)(?![^ ,])/.exec(text)?.[1];
+  const list = /[ ,]SignedHeaders=([^ ,]+)/.exec(text)?.[1];
+  const signer = {
+    service,
+    credential: parseCredential(credential, service),
+    signedHeaders: list === undefined ? undefined : signedHeadersOf(list),
+  };
+  if (signers.size >= MAX_CACHED_KEYS) signers.clear();
+  if (text.length <= MAX_CACHED_SIGNER_LENGTH) signers.set(text, signer);
+  return signer;
+}
+
 /** With `stsHash`, the hash of the body, it reads a request to STS. */
 export function headerCredentialsV4(
   request: S3Request,
@@ -78,11 +117,7 @@ export function headerCredentialsV4(
   const malformed = (problem: string): S3Error =>
     new S3Error('AuthorizationHeaderMalformed', `The Authorization header is wrong: ${problem}.`);
   const { headers } = request;
-  const credential = parseCredential(
-    /[ ,]Credential=([^,]{1,400}\/aws4_request)(?![^ ,])/.exec(authorization)?.[1],
-    stsHash && 'sts',
-  );
-  const signedHeaders = /[ ,]SignedHeaders=([^ ,]+)/.exec(authorization)?.[1];
+  const { credential, signedHeaders } = signerOf(authorization, stsHash ? 'sts' : 's3');
   const signature = /[ ,]Signature=([^ ,]+)/.exec(authorization)?.[1];
   if (credential === undefined) throw malformed(CREDENTIAL_FORM);
   if (signedHeaders === undefined || signature === undefined) {
@@ -139,9 +174,9 @@ export function queryCredentialsV4(request: S3Request, headers: Headers): Reques
   }
   if (!/^-?\d+$/.test(required('X-Amz-Expires'))) throw malformed('X-Amz-Expires is no number');
   const seconds = Number(required('X-Amz-Expires'));
-  const signedHeaders = required('X-Amz-SignedHeaders');
+  const signedHeaders = signedHeadersOf(required('X-Amz-SignedHeaders'));
   const signature = required('X-Amz-Signature');
-  const isHashSigned = signedHeaders.split(';').includes('x-amz-content-sha256');
+  const isHashSigned = signedHeaders.names.includes('x-amz-content-sha256');
   const payloadHash =
     (isHashSigned ? headers.get('x-amz-content-sha256') : undefined) ??
     request.query.get('X-Amz-Content-Sha256') ??
@@ -158,7 +193,8 @@ export function queryCredentialsV4(request: S3Request, headers: Headers): Reques
       if (timeMs > nowMs + MAX_SKEW_MS)
         throw new S3Error('AccessDenied', 'Request is not yet valid');
       checkExpiry(timeMs + seconds * 1000, nowMs);
-      const signed = { ...credential, time, signedHeaders, payloadHash, signature };
+      const { accessKeyId, scope } = credential;
+      const signed = { accessKeyId, scope, time, signedHeaders, payloadHash, signature };
       return verifyRequest(request, signed, secret);
     },
   };
@@ -167,7 +203,7 @@ export function queryCredentialsV4(request: S3Request, headers: Headers): Reques
 function verifyRequest(request: S3Request, signed: Signed, secret: string): ChunkVerifier {
   const { method, rawPath, headers } = request;
   const { time, scope, signedHeaders, signature } = signed;
-  const names = signedHeaders.split(';');
+  const { names } = signedHeaders;
   checkSignedHeaders(request, names);
   let tail = '\n';
   for (const name of names) {
@@ -175,7 +211,7 @@ function verifyRequest(request: S3Request, signed: Signed, secret: string): Chun
     const value = headers.get(name) ?? (name === 'expect' ? '100-continue' : '');
     tail += `${name}:${canonicalValue(value)}\n`;
   }
-  tail += `\n${signedHeaders}\n${signed.payloadHash}`;
+  tail += `\n${signedHeaders.text}\n${signed.payloadHash}`;
   const rest = `\n${canonicalQuery(request, true)}${tail}`;
 
   const toSign = (canonical: string | Buffer): string =>
@@ -245,7 +281,7 @@ function byName(left: string, right: string): number {
 
 /** Node has trimmed the value already. */
 function canonicalValue(value: string): string {
-  return value.replace(/[ \t]+/g, ' ');
+  return /\t| {2}/.test(value) ? value.replace(/[ \t]+/g, ' ') : value;
 }
 
 class SignatureChain implements ChunkVerifier {
