@@ -33,16 +33,15 @@ export interface Subject extends Pick<AccessRequest, 'bucket' | 'key' | 'object'
 }
 
 /** By operation and action. */
-const KEYS = new Map<string, ReadonlySet<ConditionKey>>(
-  OPERATION_NAMES.flatMap((operation) =>
-    needsOf(operation).map(
-      ({ action, keys }) => [`${operation} ${action}`, new Set(keys)] as const,
-    ),
-  ),
+const KEYS = new Map<string, ReadonlyMap<Action, ReadonlySet<ConditionKey>>>(
+  OPERATION_NAMES.map((operation) => [
+    operation,
+    new Map(needsOf(operation).map(({ action, keys }) => [action, new Set(keys)])),
+  ]),
 );
 
 export function requestOf(call: Call, action: Action, subject: Subject = {}): AccessRequest {
-  const keys = KEYS.get(`${call.operation} ${action}`);
+  const keys = KEYS.get(call.operation)?.get(action);
   assertRule(keys !== undefined, 'S3-72a', 'an operation asks for an action that its row lacks');
   return requestWith(call, action, subject, keys);
 }

@@ -17,11 +17,12 @@ const MAX_ENTRIES = 1024;
 
 /** The name under which the lookup of a request is kept. Undefined if it needs its own. */
 export function recentNameOf(route: Route, { headers, bucket }: S3Request, accessKeyId = '') {
-  const isPlainPut = route.name === 'PutObject' && route.needs === undefined;
+  if (route.name !== 'PutObject' || route.needs !== undefined) return undefined;
   // The body is kept, in case the request begins again.
   const isWhole = Number(headers.get(lengthHeaderOf(headers))) <= WHOLE_BODY_BYTES;
-  return isPlainPut && isWhole && !headers.has('expect')
-    ? JSON.stringify([bucket, accessKeyId])
+  // Both names may have any characters, so the length marks where the first one ends.
+  return isWhole && !headers.has('expect')
+    ? `${bucket?.length} ${bucket}${accessKeyId}`
     : undefined;
 }
 

@@ -130,6 +130,7 @@ export const ASKED_AS: ReadonlyMap<string, Action> = new Map([
 
 /** The action for a request that names a version. */
 export function forVersion(action: Action, versionId: string | undefined): Action {
-  const name = versionId === undefined ? '' : action.replace('Object', 'ObjectVersion');
+  if (versionId === undefined) return action;
+  const name = action.replace('Object', 'ObjectVersion');
   return Object.hasOwn(ACTIONS, name) ? (name as Action) : action;
 }

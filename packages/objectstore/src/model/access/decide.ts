@@ -108,9 +108,20 @@ function withinBudget<Result>(request: AccessRequest, decide: (question: Questio
     left -= steps;
     if (left < 0) throw new TooCostly();
   };
+  // With each field by name, all questions have one hidden class, whoever has built the request.
+  const question = {
+    principal: request.principal,
+    action: request.action,
+    bucket: request.bucket,
+    key: request.key,
+    object: request.object,
+    values: request.values,
+    allowsAnonymousWrites: request.allowsAnonymousWrites,
+    onSteps: request.onSteps,
+    spend,
+  } satisfies Record<keyof Question, unknown>;
   try {
-    // A spread with a further field would give each question a hidden class of its own.
-    return decide(Object.assign({}, request, { spend }));
+    return decide(question);
   } catch (error) {
     if (error instanceof TooCostly) return TOO_COSTLY;
     throw error;

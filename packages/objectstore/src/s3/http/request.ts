@@ -24,6 +24,7 @@ export interface S3Request {
 }
 
 export const MAX_KEY_BYTES = 1024;
+const NO_QUERY: S3Request['query'] = new Map();
 
 /** `domains` are in lower case, longest first. */
 export function parseRequest(
@@ -36,8 +37,7 @@ export function parseRequest(
   const mark = target.indexOf('?');
   const rawPath = mark < 0 ? target : target.slice(0, mark);
   const pairs = mark < 0 ? [] : parsePairs(target.slice(mark + 1));
-  const query = new Map<string, string>();
-  for (const [name, value] of pairs) if (!query.has(name)) query.set(name, value);
+  const query = mark < 0 ? NO_QUERY : firstValuesOf(pairs);
 
   const headers = collectHeaders(message.rawHeaders);
   let bucket = bucketOfHost(headers.get('host') ?? '', domains);
@@ -51,6 +51,12 @@ export function parseRequest(
 export function splitBucket(path: string): [bucket: string, key: string] {
   const slash = path.indexOf('/');
   return slash < 0 ? [path, ''] : [path.slice(0, slash), path.slice(slash + 1)];
+}
+
+function firstValuesOf(pairs: S3Request['pairs']): S3Request['query'] {
+  const query = new Map<string, string>();
+  for (const [name, value] of pairs) if (!query.has(name)) query.set(name, value);
+  return query;
 }
 
 function collectHeaders(raw: readonly string[]): Headers {

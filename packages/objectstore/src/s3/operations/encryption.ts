@@ -39,11 +39,21 @@ export interface OpenCipher {
   readonly headers: readonly string[];
 }
 
+const customerNames = (prefix: string) => ({
+  prefix,
+  algorithm: `${prefix}-customer-algorithm`,
+  key: `${prefix}-customer-key`,
+  md5: `${prefix}-customer-key-md5`,
+});
+const CUSTOMER_HEADERS = customerNames(SSE);
+const SOURCE_CUSTOMER_HEADERS = customerNames(SOURCE_SSE);
+
 /** The client's key, if the request has one. */
-function customerKeyOf(call: Call, headers: Headers, prefix: string) {
-  const [algorithm, text, md5] = ['algorithm', 'key', 'key-md5'].map((name) =>
-    headers.get(`${prefix}-customer-${name}`),
-  );
+function customerKeyOf(call: Call, headers: Headers, names: typeof CUSTOMER_HEADERS) {
+  const { prefix } = names;
+  const algorithm = headers.get(names.algorithm);
+  const text = headers.get(names.key);
+  const md5 = headers.get(names.md5);
   if ((algorithm ?? text ?? md5) === undefined) return undefined;
   if (algorithm === undefined || text === undefined || md5 === undefined) {
     throw invalidArgument(prefix, `${prefix}-customer-algorithm, -key and -key-MD5 come together.`);
@@ -99,7 +109,7 @@ export async function cipherOfWrite(
   headers: Headers,
   dataKey?: Buffer,
 ): Promise<OpenCipher | undefined> {
-  const customer = customerKeyOf(call, headers, SSE);
+  const customer = customerKeyOf(call, headers, CUSTOMER_HEADERS);
   const asked = askedAlgorithm(headers, customer !== undefined);
   if (asked === undefined && customer === undefined && !encryptsByDefault(call)) return undefined;
   requireCurrent(call, 'encryption');
@@ -132,8 +142,8 @@ export function openCipher(
   cipher: Cipher | undefined,
   subject: 'object' | 'source' | 'upload' = 'object',
 ): OpenCipher | undefined {
-  const prefix = subject === 'source' ? SOURCE_SSE : SSE;
-  const customer = customerKeyOf(call, call.request.headers, prefix);
+  const names = subject === 'source' ? SOURCE_CUSTOMER_HEADERS : CUSTOMER_HEADERS;
+  const customer = customerKeyOf(call, call.request.headers, names);
   if (cipher?.kind !== 'customer') {
     if (customer === undefined) {
       return (
@@ -152,7 +162,7 @@ export function openCipher(
   if (customer === undefined) {
     throw new S3Error(
       'InvalidRequest',
-      `The object is encrypted with a client's key. Send it in ${prefix}-customer-key.`,
+      `The object is encrypted with a client's key. Send it in ${names.key}.`,
     );
   }
   const dataKey = unseal(customer.key, PURPOSE, cipher.key);

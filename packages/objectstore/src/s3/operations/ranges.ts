@@ -71,8 +71,8 @@ export function partCountOf({ extent, parts }: FoundKey): number {
 
 /** Asks the OM for at least what `select` will choose. That is where a wrong request is refused. */
 export function selectionOf({ headers, query, method }: S3Request): Selection {
-  const partNumber = query.get('partNumber') ?? '';
-  if (/^\d{1,15}$/.test(partNumber)) return { partNumber: Number(partNumber) };
+  const partNumber = query.get('partNumber');
+  if (partNumber && /^\d{1,15}$/.test(partNumber)) return { partNumber: Number(partNumber) };
   const range = method === 'GET' ? selectionOfRange(headers.get('range')) : undefined;
   const ifRange = headers.get('if-range');
   if (range === undefined || ifRange === undefined) return range ?? {};
@@ -83,7 +83,8 @@ export function selectionOf({ headers, query, method }: S3Request): Selection {
     : {};
 }
 
-export function selectionOfRange(text = ''): Selection | undefined {
+export function selectionOfRange(text: string | undefined): Selection | undefined {
+  if (text === undefined) return undefined;
   const [, first = '', last = ''] = /^bytes=(\d{0,15})-(\d{0,15})$/i.exec(text) ?? [];
   if (first === '') return last === '' ? undefined : { suffix: Number(last) };
   if (last === '') return { start: Number(first) };
