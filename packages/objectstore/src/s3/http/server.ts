@@ -43,6 +43,12 @@ interface Queue {
   isBroken?: boolean;
 }
 
+/** What is kept for a connection from its first request on. */
+interface Connection {
+  /** Undefined while all its requests are answered. */
+  queue: Queue | undefined;
+}
+
 /** Listens for HTTP or HTTPS, with limits that fit long transfers. */
 export class HttpServer {
   readonly #server: Server | HttpsServer;
@@ -50,7 +56,7 @@ export class HttpServer {
   readonly #options: HttpServerOptions;
   readonly #context: ExchangeContext;
   readonly #sockets = new Set<Socket>();
-  readonly #queues = new WeakMap<Duplex, Queue>();
+  readonly #connections = new WeakMap<Duplex, Connection>();
   readonly #idPrefix: string;
   #lastId = 0;
   #inFlight = 0;
@@ -201,7 +207,8 @@ export class HttpServer {
 
   /** A connection stays if more of its client's bytes are on their way, which would be lost. */
   #sheds({ complete, socket }: IncomingMessage): boolean {
-    if (this.#toShed <= 0 || !complete || this.#queues.get(socket)?.length !== 1) return false;
+    if (this.#toShed <= 0 || !complete) return false;
+    if (this.#connections.get(socket)?.queue?.length !== 1) return false;
     this.#toShed--;
     return true;
   }
@@ -213,15 +220,14 @@ export class HttpServer {
   /** Pipelined requests are served in order: each sees the one before, and waits without a slot. */
   #serve(message: IncomingMessage, response: ServerResponse, expectsContinue: boolean): void {
     const { socket } = message;
-    const before = this.#queues.get(socket);
+    const connection = this.#connections.get(socket) ?? this.#addConnection(socket);
+    const before = connection.queue;
     if (before?.length === MAX_PIPELINED_REQUESTS) {
       socket.destroy();
       return;
     }
     const id = this.#nextId();
     const exchange = new Exchange(id, message, response, expectsContinue, this.#context);
-    // A request listens for the end of the connection until its response is flushed.
-    socket.setMaxListeners(0);
     this.#inFlight++;
     const served =
       before === undefined
@@ -230,7 +236,7 @@ export class HttpServer {
             exchange.isGone ? undefined : this.#options.serve(exchange),
           );
     const responded = served.then(() => {
-      if (--queue.length === 0) this.#queues.delete(socket);
+      if (--queue.length === 0) connection.queue = undefined;
       if (--this.#inFlight === 0) this.#onIdle?.();
     });
     const queue: Queue = before ?? { length: 0, last: exchange, responded };
@@ -238,7 +244,15 @@ export class HttpServer {
     queue.last = exchange;
     queue.respondedBeforeLast = before?.responded;
     queue.responded = responded;
-    this.#queues.set(socket, queue);
+    connection.queue = queue;
+  }
+
+  #addConnection(socket: Socket): Connection {
+    const connection = { queue: undefined };
+    this.#connections.set(socket, connection);
+    // A request listens for the end of the connection until its response is flushed.
+    socket.setMaxListeners(0);
+    return connection;
   }
 
   /**
@@ -247,7 +261,7 @@ export class HttpServer {
    */
   #refuse(cause: NodeJS.ErrnoException, socket: Duplex): void {
     const error = parserError(cause.code ?? '');
-    const queue = this.#queues.get(socket);
+    const queue = this.#connections.get(socket)?.queue;
     if (error === undefined || queue === undefined) {
       this.#closeWith(error, socket, undefined);
       return;
