@@ -59,3 +59,28 @@ test('a download does not wait behind those whose clients are slow', async () =>
   }
   assert.deepEqual([slow, services.slowDownloads.size], [[fast, fast], 0]);
 });
+
+for (const isFlushed of [true, false]) {
+  const what = isFlushed ? 'ends once the kernel has its bytes' : 'lasts while bytes wait';
+  test(`the transfer of a stream ${what}`, async () => {
+    const transfers = new Semaphore(2);
+    const services = { transfers, slowDownloads: new Set(), settings: { maxTransfers: 2 } };
+    const exchange = {
+      status: 200,
+      offer: () => false,
+      flush: () => isFlushed,
+      drained: () => new Promise(() => undefined),
+      end: async () => undefined,
+    };
+    void sendContent({ services, exchange } as unknown as Call, {
+      start: 0,
+      end: SIZE,
+      begin: () => undefined,
+      async *read() {
+        yield new Uint8Array(SIZE);
+      },
+    });
+    await setImmediate();
+    assert.equal(transfers.used, isFlushed ? 0 : 1);
+  });
+}

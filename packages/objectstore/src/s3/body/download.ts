@@ -36,11 +36,12 @@ export const FAST_RANGES = 32;
 /** A client for which one write has waited this long is slow, until it earns a stream again. */
 export const SLOW_MS = 200;
 
-export async function sendContent(call: Call, download: Download): Promise<void> {
+export async function sendContent(call: Call, download: Download): Promise<undefined> {
   const { exchange, services } = call;
   const { transfers, slowDownloads, settings, runtime } = services;
   const { end } = download;
   let { start } = download;
+  if (start === end) download.begin();
   // A download that stalls keeps its transfer for a while, so some are left for uploads.
   const mostStreams = Math.ceil(settings.maxTransfers / 2);
   let rangeBytes = 2 * MIN_RANGE_BYTES;
@@ -86,7 +87,7 @@ async function stream(
   try {
     const position = await send(call, download, range, pace);
     // Its last slice keeps a large buffer alive, so the transfer stays taken for it.
-    await call.exchange.drained();
+    if (!call.exchange.flush()) await call.exchange.drained();
     return position;
   } finally {
     call.services.transfers.release();

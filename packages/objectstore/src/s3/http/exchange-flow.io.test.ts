@@ -28,7 +28,7 @@ async function request(length: number) {
       },
     },
     settings: { idleTimeoutMs: IDLE_MS, lingerMs: 0 },
-    isClosing: () => false,
+    endsConnection: () => false,
   });
   return {
     exchange,
@@ -94,4 +94,25 @@ test('a flow fails when its client leaves, and with what its consumer throws', a
   });
   refused.socket.write('x');
   await assert.rejects(flow, refusal);
+});
+
+test('a flush is complete only if the kernel has taken all that was offered', async () => {
+  using get = await request(0);
+  const { exchange, socket } = get;
+  socket.pause();
+  exchange.begin(200, [], 1024 * 1024 * KIB);
+  assert.equal(exchange.offer(Buffer.alloc(KIB)), true);
+  assert.equal(exchange.flush(), true);
+  const slice = Buffer.alloc(1024 * KIB);
+  let slices = 0;
+  do exchange.offer(slice);
+  while (exchange.flush() && ++slices < 256);
+  assert.ok(slices < 256, 'a client that reads nothing cannot take 256 MiB');
+});
+
+test('a flush is not complete after the connection has broken', async () => {
+  using get = await request(0);
+  get.exchange.begin(200, [], KIB);
+  get.exchange.abort();
+  assert.equal(get.exchange.flush(), false);
 });

@@ -168,6 +168,15 @@ export class Exchange {
     return this.#response.write(bytes, onSent);
   }
 
+  /**
+   * Passes what was offered to the connection now, and not in the next tick. Returns true if the
+   * kernel has taken all of it.
+   */
+  flush(): boolean {
+    this.#response.socket?.uncork();
+    return this.#socket.writable && this.#response.writableLength === 0;
+  }
+
   async drainsWithin(timeoutMs: number): Promise<boolean> {
     if (this.isGone) throw clientGone();
     return (

@@ -5,7 +5,7 @@ import { isWantedByRule } from '../../model/events.js';
 import { type KeyInfo, STORAGE_CLASS } from '../../model/namespace.js';
 import { may } from '../access.js';
 import { checksumHeaders, checksumValueXml, checksumXml } from '../body/checksums.js';
-import { sendContent } from '../body/download.js';
+import { type Download, sendContent } from '../body/download.js';
 import { type BucketCall, refOf, TINY_BODY_BYTES } from '../call.js';
 import { invalidArgument, S3Error } from '../errors.js';
 import { httpDate, isHeaderValue, toHeaderBytes } from '../http/encoding.js';
@@ -50,7 +50,7 @@ function overridesOf({ request, accessKey }: BucketCall, object: KeyInfo): Heade
 }
 
 /** GetObject and HeadObject. It writes the response itself, unless the object is not modified. */
-export async function getObject(call: BucketCall): Promise<Reply | undefined> {
+export function getObject(call: BucketCall): Reply | Promise<undefined> {
   const { request, bucket, exchange } = call;
   const object = objectOf(call);
   const ofWrite = STORE_KEY_HEADERS.find((name) => request.headers.has(name));
@@ -79,24 +79,18 @@ export async function getObject(call: BucketCall): Promise<Reply | undefined> {
   if (bucket.lifecycle && !request.query.has('versionId')) {
     headers.push(...expirationHeaders(bucket, object));
   }
-  if (bucket.notifications) await noteAccess(call, object);
 
   const begin = (): void => exchange.begin(isPartial ? 206 : 200, headers, end - start);
-  if (request.method === 'HEAD' || start === end) {
-    begin();
-    await exchange.end();
-    return undefined;
-  }
-  const { data } = call.services;
-  await sendContent(call, {
+  const download: Download = {
     start,
-    end,
+    end: request.method === 'HEAD' ? start : end,
     begin,
-    read: (range) => readContent(data, object, encryption?.dataKey, range),
+    read: (range) => readContent(call.services.data, object, encryption?.dataKey, range),
     confirm: () =>
       end - start > TINY_BODY_BYTES ? call.rights.confirm(call.accessKey) : undefined,
-  });
-  return undefined;
+  };
+  if (!bucket.notifications) return sendContent(call, download);
+  return noteAccess(call, object).then(() => sendContent(call, download));
 }
 
 /** MinIO's clients ask for the tags themselves, as in `mc cp --preserve`. */
