@@ -216,13 +216,17 @@ export class GatewayThread {
       isKept ? reads?.keep(places) : reads?.keepOnce(places);
     const lookups =
       stamps && new KeptLookups({ channel, runtime, stamps, parse: parseLookup, onPlaces });
-    return async (given) => {
+    const pass: ControlHandler = async (given) => {
       const parse = given.service === 'om' ? EARLY_PARSERS.get(given.method) : undefined;
       if (parse === undefined) return (await channel.call('control', given)).result;
-      if (lookups !== undefined && given.method === 'lookup') return await lookups.lookUp(given);
-      const request = { ...given, args: undefined, attached: JSON.stringify(parse(given.args)) };
+      const attached = JSON.stringify(parse(given.args));
+      const request = Object.assign({}, given, { args: undefined, attached });
       return (await channel.call('control', request)).result;
     };
+    return (given) =>
+      lookups !== undefined && given.service === 'om' && given.method === 'lookup'
+        ? lookups.lookUp(given)
+        : pass(given);
   }
 
   #updateTls({ cluster, https }: Certificates): void {

@@ -74,8 +74,8 @@ export class KeptLookups {
       args: this.#options.parse(args),
       isToKeep: kept !== undefined || this.#kept.admits(),
     });
-    if (seen === undefined) this.#kept.delete(name);
-    else this.#kept.set(name, { text: JSON.stringify(result), seen });
+    if (seen !== undefined) this.#kept.set(name, { text: JSON.stringify(result), seen });
+    else if (kept !== undefined) this.#kept.delete(name);
     if (places !== undefined) onPlaces(places, seen !== undefined);
     return result;
   }

@@ -97,11 +97,11 @@ export class LeaderClient<Api> implements ServiceClient<Api> {
     let failures: Failures | undefined;
     let route = this.#localRoute(method, startMs) ?? this.#route();
     for (let attempt = 0; ; attempt++) {
-      const remainingMs = startMs + timeoutMs - runtime.clock.nowMs();
+      const sentAtMs = attempt === 0 ? startMs : runtime.clock.nowMs();
+      const remainingMs = timeoutMs - (sentAtMs - startMs);
       if (remainingMs <= 0) throw timedOut(service, method, timeoutMs, failures?.errors);
       const timeouts = failures?.timeouts.get(nameOf(route)) ?? 0;
       const attemptMs = Math.min(remainingMs, FIRST_ATTEMPT_MS * 2 ** timeouts, MAX_ATTEMPT_MS);
-      const sentAtMs = runtime.clock.nowMs();
       let isRedirected: boolean;
       try {
         return (await this.#send(route, request, attemptMs, options.signal)) as ResultOf<Api, Name>;
