@@ -45,3 +45,14 @@ test('a file that is being replaced is not kept open, also after a further read'
   await files.replace(from, path);
   equal(await read(), 'new');
 });
+
+test('the file that was used least recently is closed first', async () => {
+  const opened: string[] = [];
+  const open = async (path: string) => {
+    opened.push(path);
+    return { close: async () => undefined };
+  };
+  const files = new OpenFiles({ open } as never, 2, NULL_LOGGER);
+  for (const path of 'aabbacab') await files.use(path, 'read', async () => undefined);
+  equal(opened.join(''), 'abcb');
+});

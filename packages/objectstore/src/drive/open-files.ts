@@ -11,6 +11,8 @@ export type OpenMode = 'existing' | 'create' | 'new' | 'read';
 
 interface Entry {
   readonly file: Promise<VirtualFile>;
+  /** The result of `file`, once a user has it. */
+  opened: VirtualFile | undefined;
   users: number;
   isForgotten: boolean;
 }
@@ -22,6 +24,8 @@ export class OpenFiles {
   readonly #logger: Logger;
   /** Least recently used first. */
   readonly #entries = new Map<string, Entry>();
+  /** The path that was last added to `#entries`, and so need not move to their end. */
+  #lastPath: string | undefined;
   /** These paths are being replaced, so their files stay open only while they are in use. */
   readonly #replacing = new Set<string>();
   readonly #closing = new Set<Promise<void>>();
@@ -40,15 +44,20 @@ export class OpenFiles {
   ): Promise<Result> {
     const known = mode === 'new' ? undefined : this.#entries.get(path);
     if (known === undefined) this.forget(path);
-    else this.#entries.delete(path);
-    const entry = known ?? { file: this.#open(path, mode), users: 0, isForgotten: false };
+    else if (path !== this.#lastPath) this.#entries.delete(path);
+    const entry = known ?? {
+      file: this.#open(path, mode),
+      opened: undefined,
+      users: 0,
+      isForgotten: false,
+    };
     this.#entries.set(path, entry);
+    this.#lastPath = path;
     entry.users++;
     if (this.#replacing.has(path)) this.forget(path);
     if (this.#entries.size > this.#limit) this.forget(this.#entries.keys().next().value as string);
-    let file: VirtualFile;
     try {
-      file = await entry.file;
+      entry.opened ??= await entry.file;
     } catch (error) {
       if (this.#entries.get(path) === entry) this.#entries.delete(path);
       // The failed open was that of another caller, whose mode may differ.
@@ -56,7 +65,7 @@ export class OpenFiles {
       throw error;
     }
     try {
-      return await action(file);
+      return await action(entry.opened);
     } finally {
       if (--entry.users === 0 && entry.isForgotten) this.#close(path, entry);
     }
