@@ -170,13 +170,8 @@ export function accessKeyOf({ accessKey }: Call): CallerKey {
  */
 export function bucketRef({ accessKey, client }: Call, bucket: BucketInfo): BucketRef {
   const sourceIp = bucket.notifications && client().address;
-  const ref = {
-    volume: S3_VOLUME,
-    bucket: bucket.name,
-    bucketId: bucket.id,
-    ...(sourceIp && { sourceIp }),
-  };
-  return accessKey === undefined ? ref : { ...ref, ...callerOf(accessKey) };
+  const ref = { volume: S3_VOLUME, bucket: bucket.name, bucketId: bucket.id };
+  return Object.assign(ref, sourceIp ? { sourceIp } : undefined, accessKey && callerOf(accessKey));
 }
 
 export const refOf = (call: BucketCall): BucketRef => bucketRef(call, call.bucket);

@@ -59,7 +59,7 @@ export class DataWriter {
     };
   }
 
-  async write(source: ByteSource, options: WriteDataOptions = {}): Promise<WrittenData> {
+  write(source: ByteSource, options: WriteDataOptions = {}): Promise<WrittenData> {
     const {
       blockBytes,
       packedBytes = SMALL_BLOCK_BYTES,
@@ -71,13 +71,14 @@ export class DataWriter {
     const mostBytes = Math.min(storedSizeOf(blockBytes), MAX_BLOCK_BYTES);
     const isOneStream =
       expectedBytes > packedBytes && expectedBytes <= mostBytes && writePath !== 'raft';
-    return await (isOneStream && this.#heldBytes + expectedBytes <= uploadMemoryBytes
+    return isOneStream && this.#heldBytes + expectedBytes <= uploadMemoryBytes
       ? this.#writeGrowing(source, expectedBytes, options)
-      : this.#writeBlocks(source, options));
+      : this.#writeBlocks(source, options);
   }
 
   async #writeBlocks(source: ByteSource, options: WriteDataOptions): Promise<WrittenData> {
-    const { parallelBlocks, uploadMemoryBytes, ...settings } = this.#deps.settings;
+    const { settings } = this.#deps;
+    const { parallelBlocks, uploadMemoryBytes } = settings;
     const { blockBytes = settings.blockBytes } = options;
     const isPaced = options.blockBytes !== undefined;
     let buffer = new BlockBuffer();

@@ -71,6 +71,10 @@ test("an ACL is plain with the owner's full control and at most a public read", 
     acls.map((grants) => isPlainAcl('ann', grants)),
     [true, true, false, false],
   );
+  const others = [[], [own, PUBLIC], [fullControlOf('bob')], [{ ...own, permission: 'READ' }]];
+  for (const grants of [...others, [{ ...PUBLIC, group: 'LogDelivery' }, own]]) {
+    assert.equal(isPlainAcl('ann', grants), false);
+  }
   assert.deepEqual(acls.map(anyoneMayRead), [false, true, true, false]);
   assert.deepEqual([own, PUBLIC].map(isPublicGrant), [false, true]);
 });

@@ -1,5 +1,4 @@
 /** The ACLs of buckets and objects. */
-import { isDeepStrictEqual } from 'node:util';
 import type { Grant, KeyAttributes, Permission } from '../namespace.js';
 
 export interface WithAcl {
@@ -39,9 +38,13 @@ export function aclOf({ owner, isPublic, grants }: WithAcl): readonly Grant[] {
   return grants ?? [...(isPublic ? [PUBLIC_READ] : []), fullControlOf(owner)];
 }
 
+const isSameGrant = ({ user, group, permission }: Grant, other: Grant | undefined): boolean =>
+  permission === other?.permission && user === other.user && group === other.group;
+
 /** Whether `aclOf` can do without these grants. */
 export function isPlainAcl(owner: string, grants: readonly Grant[]): boolean {
-  return [true, false].some((isPublic) => isDeepStrictEqual(grants, aclOf({ owner, isPublic })));
+  const plain = aclOf({ owner, isPublic: grants.length > 1 });
+  return grants.length === plain.length && grants.every((one, at) => isSameGrant(one, plain[at]));
 }
 
 export function isPublicGrant({ group }: Grant): boolean {

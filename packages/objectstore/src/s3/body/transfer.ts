@@ -146,7 +146,7 @@ function encrypted(
 
 function writeData({ services, bucket }: BucketCall, source: ByteSource, how: WriteDataOptions) {
   const { redundancy } = bucket;
-  return services.data.write(source, redundancy ? { ...how, redundancy } : how);
+  return services.data.write(source, redundancy ? Object.assign({}, how, { redundancy }) : how);
 }
 
 async function finish<Result>(
@@ -163,7 +163,8 @@ async function finish<Result>(
   ).toString('hex');
   const checksum = checksumOf(digests, algorithm);
   try {
-    await call.rights.confirm(call.accessKey);
+    const confirming = call.rights.confirm(call.accessKey);
+    if (confirming !== undefined) await confirming;
     // A client that has timed out may have repeated the upload, and then changed the key again.
     if (call.exchange.isGone) throw clientGone();
     return await commit(checksum === undefined ? { data, etag } : { data, etag, checksum });

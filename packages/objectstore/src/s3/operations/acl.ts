@@ -33,6 +33,7 @@ const MAX_GRANTS = 100;
 const PERMISSIONS = ['READ', 'WRITE', 'READ_ACP', 'WRITE_ACP', 'FULL_CONTROL'] as const;
 const headerOf = (permission: Permission): string =>
   `x-amz-grant-${permission.toLowerCase().replace('_', '-')}`;
+const PERMISSION_HEADERS = PERMISSIONS.map((one) => ({ name: headerOf(one), permission: one }));
 export const GRANT_HEADERS: readonly string[] = PERMISSIONS.map(headerOf);
 
 export type StoredAcl = Pick<KeyAttributes, 'grants'> & { readonly isPublic: boolean };
@@ -50,14 +51,16 @@ function grantsOfHeaders(
   owner: string,
   bucketOwner: string,
 ): Grant[] | undefined {
-  const listed = PERMISSIONS.flatMap((permission) => {
-    const name = headerOf(permission);
-    return (headers.get(name)?.split(',') ?? []).map((item) => {
+  const listed: Grant[] = [];
+  for (const { name, permission } of PERMISSION_HEADERS) {
+    for (const item of headers.get(name)?.split(',') ?? []) {
       const named = parseGrantee(item);
-      if (named !== undefined) return grantee(named.kind, named.name, permission);
-      throw invalidArgument(name, `${name} is a list such as id="USER", uri="GROUP".`);
-    });
-  });
+      if (named === undefined) {
+        throw invalidArgument(name, `${name} is a list such as id="USER", uri="GROUP".`);
+      }
+      listed.push(grantee(named.kind, named.name, permission));
+    }
+  }
   const canned = headers.get('x-amz-acl');
   if (canned === undefined) return listed.length > 0 ? listed : undefined;
   if (listed.length > 0) throw new S3Error('InvalidRequest', 'Send either a canned ACL or grants.');

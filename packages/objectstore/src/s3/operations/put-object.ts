@@ -44,7 +44,7 @@ export async function describeNewObject(
     const check = followsMinio(call.accessKey) ? obeyDenial : authorize;
     check(call, 'PutObjectTagging', { ...subject, object });
   }
-  const attributes = { ...metadataOf(headers), tags, ...acl };
+  const attributes = Object.assign(metadataOf(headers), { tags }, acl);
   const lock = lockOfHeaders(call, headers, subject);
   return { key, owner, attributes, lock, encryption: await cipherOfWrite(call, headers, dataKey) };
 }
