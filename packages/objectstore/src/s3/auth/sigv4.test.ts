@@ -11,9 +11,10 @@ const NAMES = 'host;x-amz-date;x-amz-meta-a';
 const NO_BODY = hash('sha256', '');
 
 /** The signature of a GET whose metadata is `a b c`. */
-function signatureOf(path: string): string {
+function signatureOf(url: string): string {
+  const [path, query = ''] = url.split('?');
   const headers = `host:h\nx-amz-date:${TIME}\nx-amz-meta-a:a b c\n`;
-  const canonical = `GET\n${path}\n\n${headers}\n${NAMES}\n${NO_BODY}`;
+  const canonical = `GET\n${path}\n${query}\n${headers}\n${NAMES}\n${NO_BODY}`;
   return signV4('secret', SCOPE, `${ALGORITHM}\n${TIME}\n${SCOPE}\n${hash('sha256', canonical)}`);
 }
 
@@ -45,6 +46,15 @@ test('a credential for S3 is refused by STS, also after S3 has accepted it', () 
     code: 'AuthorizationHeaderMalformed',
   });
   read('/b/1', fieldsOf('/b/1')).verify('secret', NOW_MS);
+});
+
+test('a query is signed by name, with the values of a name sorted or as they were sent', () => {
+  const url = "/b/1?a-=~&b&a=2&a=1+'";
+  for (const values of ['a=1%20%27&a=2', 'a=2&a=1%20%27']) {
+    read(url, fieldsOf(`/b/1?${values}&a-=~&b=`)).verify('secret', NOW_MS);
+  }
+  const unsorted = read(url, fieldsOf('/b/1?a-=~&a=1%20%27&a=2&b='));
+  assert.throws(() => unsorted.verify('secret', NOW_MS), { code: 'SignatureDoesNotMatch' });
 });
 
 test('each run of spaces and tabs in a header is signed as one space', () => {

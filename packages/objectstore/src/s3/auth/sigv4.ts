@@ -18,8 +18,7 @@ export const ALGORITHM = 'AWS4-HMAC-SHA256';
 const EMPTY_SHA256 = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855';
 const MAX_EXPIRES_SECONDS = 604_800;
 const MAX_CACHED_KEYS = 1024;
-const MAX_CACHED_SIGNER_LENGTH = 1024;
-const SIGNATURE_LENGTH = 64;
+const MAX_CACHED_LENGTH = 1024;
 
 export interface Credential {
   readonly accessKeyId: string;
@@ -91,9 +90,19 @@ interface Signer {
 /** By the header without its signature. A client sends the same few texts for a whole day. */
 const signers = new Map<string, Signer>();
 
-function signerOf(authorization: string, service: string): Signer {
-  const endsInSignature = /[ ,]Signature=[0-9a-f]{64}$/.test(authorization);
-  const text = endsInSignature ? authorization.slice(0, -SIGNATURE_LENGTH) : authorization;
+/** Splits an Authorization header into its signature, and a text that has all its other fields. */
+function splitSignature(authorization: string): { signature: string | undefined; rest: string } {
+  const match = /[ ,]Signature=([^ ,]+)/.exec(authorization);
+  if (match === null) return { signature: undefined, rest: authorization };
+  const [field, signature] = match;
+  // A credential may have spaces, so a field with a slash may be the end of the credential too.
+  const isLast = match.index + field.length === authorization.length && !field.includes('/');
+  // A slice keeps all of its header in memory, so a long header stays whole and is not cached.
+  const isCut = isLast && authorization.length <= MAX_CACHED_LENGTH;
+  return { signature, rest: isCut ? authorization.slice(0, match.index) : authorization };
+}
+
+function signerOf(text: string, service: string): Signer {
   const known = signers.get(text);
   if (known?.service === service) return known;
   const credential = /[ ,]Credential=([^,]{1,400}\/aws4_request)(?![^ ,])/.exec(text)?.[1];
@@ -104,7 +113,7 @@ function signerOf(authorization: string, service: string): Signer {
     signedHeaders: list === undefined ? undefined : signedHeadersOf(list),
   };
   if (signers.size >= MAX_CACHED_KEYS) signers.clear();
-  if (text.length <= MAX_CACHED_SIGNER_LENGTH) signers.set(text, signer);
+  if (text.length <= MAX_CACHED_LENGTH) signers.set(text, signer);
   return signer;
 }
 
@@ -117,8 +126,8 @@ export function headerCredentialsV4(
   const malformed = (problem: string): S3Error =>
     new S3Error('AuthorizationHeaderMalformed', `The Authorization header is wrong: ${problem}.`);
   const { headers } = request;
-  const { credential, signedHeaders } = signerOf(authorization, stsHash ? 'sts' : 's3');
-  const signature = /[ ,]Signature=([^ ,]+)/.exec(authorization)?.[1];
+  const { signature, rest } = splitSignature(authorization);
+  const { credential, signedHeaders } = signerOf(rest, stsHash ? 'sts' : 's3');
   if (credential === undefined) throw malformed(CREDENTIAL_FORM);
   if (signedHeaders === undefined || signature === undefined) {
     throw malformed('it needs Credential, SignedHeaders and Signature');
@@ -265,19 +274,15 @@ function canonicalPath(rawPath: string): string {
 
 function canonicalQuery({ pairs }: S3Request, sortsValues: boolean): string {
   if (pairs.length === 0) return '';
-  // A space sorts before every character of an encoded name, so this sorts by name, then value.
   return pairs
     .filter(([name]) => name !== 'X-Amz-Signature')
-    .map(([name, value]) => `${uriEncode(name)} ${uriEncode(value)}`)
-    .sort(sortsValues ? undefined : byName)
-    .join('&')
-    .replaceAll(' ', '=');
+    .map(([name, value]) => ({ name: uriEncode(name), value: uriEncode(value) }))
+    .sort((a, b) => compare(a.name, b.name) || (sortsValues ? compare(a.value, b.value) : 0))
+    .map(({ name, value }) => `${name}=${value}`)
+    .join('&');
 }
 
-function byName(left: string, right: string): number {
-  const [[a = ''], [b = '']] = [left.split(' '), right.split(' ')];
-  return a < b ? -1 : Number(a > b);
-}
+const compare = (a: string, b: string): number => (a < b ? -1 : Number(a > b));
 
 /** Node has trimmed the value already. */
 function canonicalValue(value: string): string {

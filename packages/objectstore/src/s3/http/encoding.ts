@@ -5,6 +5,7 @@ const escapeByte = (one: string): string => `%${one.charCodeAt(0).toString(16).t
 
 /** Leaves only `A-Za-z0-9-_.~`. */
 export function uriEncode(text: string): string {
+  if (/^[\w.~-]*$/.test(text)) return text;
   return encodeURIComponent(text).replace(/[!'()*]/g, escapeByte);
 }
 
@@ -26,7 +27,8 @@ export function uriDecode(bytes: string): string {
 /** The pairs of a query or of a form-encoded header, in order. `+` is a space. */
 export function parsePairs(bytes: string): [name: string, value: string][] {
   const pairs: [string, string][] = [];
-  for (const pair of bytes.replaceAll('+', ' ').split('&')) {
+  const spaced = bytes.includes('+') ? bytes.replaceAll('+', ' ') : bytes;
+  for (const pair of spaced.split('&')) {
     if (pair === '') continue;
     const equals = pair.indexOf('=');
     if (equals < 0) pairs.push([uriDecode(pair), '']);
