@@ -11,11 +11,17 @@ export interface Source<Bytes extends Uint8Array = Uint8Array> {
  * Passes bytes to `take` until that returns false, and resolves to true, or until the source ends,
  * and resolves to false. The bytes are valid only during the call of `take`.
  */
-export async function flowOf<Bytes extends Uint8Array>(
+export function flowOf<Bytes extends Uint8Array>(
   source: Source<Bytes>,
   take: (bytes: Bytes) => boolean,
 ): Promise<boolean> {
-  if (source.flow !== undefined) return await source.flow(take);
+  return source.flow?.(take) ?? flowByReads(source, take);
+}
+
+async function flowByReads<Bytes extends Uint8Array>(
+  source: Source<Bytes>,
+  take: (bytes: Bytes) => boolean,
+): Promise<boolean> {
   for (let bytes = await source.read(); bytes !== undefined; bytes = await source.read()) {
     const wantsMore = take(bytes);
     loanOf(bytes)?.release();

@@ -55,7 +55,8 @@ export class WholeBody {
     this.#lent = await intake.receiveWhole(length, slabs);
     if (this.#lent === undefined) await intake.fill(Number.POSITIVE_INFINITY);
     for (const slots of length > SMALL_BODY_BYTES ? [largeBodies, buffers] : [buffers]) {
-      await slots.acquire();
+      const permit = slots.acquire();
+      if (permit !== undefined) await permit;
       this.#held.push(slots);
     }
     return this.#lent ?? (await readAll(intake, length));
