@@ -12,7 +12,6 @@ import {
   type RequestCredentials,
   signatureMismatch,
 } from './credentials.js';
-import { HmacKey } from './hmac-key.js';
 
 export const ALGORITHM = 'AWS4-HMAC-SHA256';
 const EMPTY_SHA256 = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855';
@@ -52,20 +51,19 @@ export function parseCredential(text: string | undefined, service = 's3'): Crede
     : { accessKeyId: match[1] ?? '', scope: match[2] ?? '' };
 }
 
-const signingKeys = new Map<string, HmacKey>();
+const signingKeys = new Map<string, Buffer>();
 
 /** The signature in hex. */
 export function signV4(secret: string, scope: string, text: string): string {
   const name = `${scope}/${secret}`;
   let key = signingKeys.get(name);
   if (key === undefined) {
-    let bytes: Buffer = Buffer.from(`AWS4${secret}`);
-    for (const part of scope.split('/')) bytes = createHmac('sha256', bytes).update(part).digest();
-    key = new HmacKey(bytes);
+    key = Buffer.from(`AWS4${secret}`);
+    for (const part of scope.split('/')) key = createHmac('sha256', key).update(part).digest();
     if (signingKeys.size >= MAX_CACHED_KEYS) signingKeys.clear();
     signingKeys.set(name, key);
   }
-  return key.sign(text);
+  return createHmac('sha256', key).update(text).digest('hex');
 }
 
 /** Most requests have the time of the one before. */
