@@ -37,7 +37,7 @@ import type { Notes } from './telemetry.js';
 type Slots = Pick<Semaphore, 'acquire' | 'release'>;
 type Places = Pick<Semaphore, 'tryAcquire' | 'release' | 'used'>;
 
-/** So little memory that the limit on requests bounds it. */
+/** So little memory that the limit on connections bounds it. */
 export const TINY_BODY_BYTES = 16 * 1024;
 
 /** What all requests share. */

@@ -20,7 +20,9 @@ const OTHERS = table<object>('s');
 type Api = Pick<MainApi, 'control' | 'lookUp'>;
 
 interface Args {
-  readonly key: string;
+  readonly key?: string;
+  readonly accessKeyId?: string;
+  readonly withoutUsage?: boolean;
   readonly scans?: boolean;
   readonly moreRows?: number;
 }
@@ -40,16 +42,21 @@ async function setUp(t: TestContext) {
   });
   t.after(() => database.close().then(() => rm(folder, { recursive: true })));
   const calls: string[] = [];
-  const member = { barrier: async (): Promise<void> => undefined };
+  const asked: string[] = [];
+  const nothing = async (): Promise<void> => undefined;
+  const member = { barrier: nothing, beforeKey: nothing };
   const dispatch: ControlHandler = async ({ method, args, onRead }) => {
     calls.push(method);
     if (method === 'catchUp') return await member.barrier();
-    const { key, scans, moreRows = 0 } = args as Args;
+    const { key, accessKeyId, scans, moreRows = 0 } = args as Args;
+    asked.push([accessKeyId, key].join());
+    if (key !== undefined) await member.beforeKey();
     return await database.read(async (reader) => {
+      const accessKey = accessKeyId && (await reader.load(OTHERS, accessKeyId));
       for (let n = 0; n < moreRows; n++) await reader.load(OTHERS, `${n}`);
-      const row = await reader.load(ROWS, key);
-      if (scans) await reader.scan(OTHERS).next();
-      return { key: row && { blocks: [], ...row } };
+      const row = key && (await reader.load(ROWS, key));
+      if (scans || accessKeyId === 'scanning') await reader.scan(OTHERS).next();
+      return { accessKey, key: row && { blocks: [], ...row } };
     }, onRead);
   };
   const common = { timers: runtime.timers, onFailure: assert.ifError };
@@ -79,7 +86,14 @@ async function setUp(t: TestContext) {
     database,
     runtime,
     calls,
+    asked,
     member,
+    grant: (id: string, role: string) => database.write((tx) => tx.put(OTHERS, id, { role })),
+    async readAs(accessKeyId: string, key: string) {
+      const args = { accessKeyId, key, withoutUsage: true };
+      const reply = await lookups.lookUp({ service: 'om', method: 'lookup', requestId: '', args });
+      return [reply.accessKey?.role, reply.key?.size];
+    },
     put: (key: string, row: object) => database.write((tx) => tx.put(ROWS, key, row)),
     async sizeOf(key: string, more?: Omit<Args, 'key'>): Promise<number | undefined> {
       const args = { key, ...more };
@@ -166,6 +180,43 @@ test('a lookup with a scan, an open file or too many rows is not kept (O-115b)',
     await sizeOf('a', { moreRows: 100 });
   }
   assert.deepEqual(calls, Array(6).fill('lookup'));
+});
+
+test('keys share the common part of their lookups, and users share a key (O-115d)', async (t) => {
+  const { put, grant, readAs, asked } = await setUp(t);
+  grant('ann', 'admin');
+  grant('bob', 'reader');
+  put('a', { size: 1 });
+  put('b', { size: 2 });
+  assert.deepEqual(await readAs('ann', 'a'), ['admin', 1]);
+  assert.deepEqual(await readAs('ann', 'b'), ['admin', 2]);
+  assert.deepEqual(await readAs('bob', 'a'), ['reader', 1]);
+  assert.deepEqual(await readAs('eve', 'a'), [undefined, 1]);
+  grant('ann', 'reader');
+  assert.deepEqual(await readAs('ann', 'a'), ['reader', 1]);
+  assert.deepEqual(asked, ['ann,', ',a', ',b', 'bob,', 'eve,', 'ann,']);
+});
+
+test('a change of the common part is seen while a key is looked up (O-115d)', async (t) => {
+  const { put, grant, readAs, member } = await setUp(t);
+  grant('ann', 'admin');
+  put('kept', { size: 1 });
+  await readAs('ann', 'kept');
+  member.barrier = async () => grant('ann', 'reader');
+  assert.deepEqual(await readAs('ann', 'kept'), ['reader', 1]);
+  member.beforeKey = async () => {
+    grant('ann', 'revoked');
+    put('secret', { size: 2 });
+  };
+  assert.deepEqual(await readAs('ann', 'secret'), ['revoked', 2]);
+});
+
+test('without stamps for the common part, the member gets the whole lookup (O-115d)', async (t) => {
+  const { put, grant, readAs, asked } = await setUp(t);
+  grant('scanning', 'admin');
+  put('a', { size: 1 });
+  assert.deepEqual(await readAs('scanning', 'a'), ['admin', 1]);
+  assert.deepEqual(asked, ['scanning,', 'scanning,a']);
 });
 
 test('a reply that is not used for two minutes is dropped', async (t) => {

@@ -8,14 +8,20 @@
  * share their barrier, so the main thread works once for all of them. In every other case it gets
  * the lookup itself.
  *
+ * The lookup of a key has two parts, which are kept separately. The *common part* has the access
+ * key and the bucket with their policies, and serves all keys. So a key that is not kept costs the
+ * main thread only its own part, however long those policies are.
+ *
  * The threads do not read the database. LevelDB's shared handles have one lock for all drives, and
  * a thread that hangs would keep a database open which the member must replace.
  */
 
 import { RecentlyUsed } from '../../common/recently-used.js';
 import { areUnchanged, type SeenStamps } from '../../db/row-stamps.js';
+import type { OmQueries } from '../../rpc/api/om-api.js';
 import type { Channel } from '../../rpc/channel.js';
 import type { ControlRequest } from '../../rpc/control/control-protocol.js';
+import type { ArgsOf } from '../../rpc/control/service.js';
 import type { PlacedBlock } from '../../rpc/datanode/local-blocks.js';
 import type { StoreRuntime } from '../../rpc/transport.js';
 import type { MainApi, ThreadApi } from './protocol.js';
@@ -23,10 +29,14 @@ import type { MainApi, ThreadApi } from './protocol.js';
 const MAX_BYTES = 16 * 1024 * 1024;
 const BARRIER: ControlRequest = { service: 'om', method: 'catchUp', requestId: '', args: {} };
 
+type Args = ArgsOf<OmQueries, 'lookup'>;
+
 interface Kept {
   /** JSON, which is compact, and gives each request objects of its own. */
   readonly text: string;
   readonly seen: SeenStamps;
+  /** Only of a common part: the decoded text, which all its requests share. */
+  readonly reply?: object;
 }
 
 export interface KeptLookupsOptions {
@@ -39,7 +49,15 @@ export interface KeptLookupsOptions {
   onPlaces(places: readonly PlacedBlock[], isKept: boolean): void;
 }
 
-const bytesOf = ({ text, seen }: Kept): number => text.length + 8 * seen.length;
+const bytesOf = ({ text, seen, reply }: Kept): number =>
+  (reply === undefined ? 1 : 2) * text.length + 8 * seen.length;
+
+const requestOf = (args: object): ControlRequest => ({
+  service: 'om',
+  method: 'lookup',
+  requestId: '',
+  args,
+});
 
 export class KeptLookups {
   readonly #options: KeptLookupsOptions;
@@ -57,6 +75,41 @@ export class KeptLookups {
 
   /** Serves a control request for the OM's `lookup`. */
   async lookUp(request: ControlRequest): Promise<unknown> {
+    const args = request.args as Args;
+    const { volume, bucket, accessKeyId, isAsStored, knownLevel, withoutUsage } = args;
+    // The usage of a bucket changes with each upload.
+    if (args.key === undefined || !withoutUsage) return await this.#keptOrAsked(request);
+    const shared = requestOf({ volume, bucket, accessKeyId, isAsStored, knownLevel, withoutUsage });
+    const observe = this.#options.runtime.observeKeptLookup?.(shared);
+    const name = `common ${JSON.stringify(shared.args)}`;
+    const common = this.#unchanged(name) ?? (await this.#fetchCommon(name, shared.args));
+    if (common !== undefined) {
+      const own = Object.assign({}, args, { accessKeyId: undefined, withoutBucket: true });
+      const reply = await this.#keptOrAsked(requestOf(own));
+      // That part has passed a barrier, and is from the state that these stamps describe (spec: O-115d).
+      if (areUnchanged(this.#cells, common.seen)) {
+        observe?.(common.text);
+        return Object.assign({}, common.reply, reply);
+      }
+    }
+    return await this.#keptOrAsked(request);
+  }
+
+  #unchanged(name: string): Kept | undefined {
+    const kept = this.#kept.get(name);
+    return kept !== undefined && areUnchanged(this.#cells, kept.seen) ? kept : undefined;
+  }
+
+  /** Undefined if stamps cannot show that the reply still holds. */
+  async #fetchCommon(name: string, args: unknown): Promise<Kept | undefined> {
+    const { channel, parse } = this.#options;
+    const { result, seen } = await channel.call('lookUp', { args: parse(args), isToKeep: true });
+    const common = seen && { text: JSON.stringify(result), seen, reply: result as object };
+    if (common !== undefined) this.#kept.set(name, common);
+    return common;
+  }
+
+  async #keptOrAsked(request: ControlRequest): Promise<unknown> {
     const { channel, runtime, onPlaces } = this.#options;
     const { args } = request;
     const name = JSON.stringify(args);

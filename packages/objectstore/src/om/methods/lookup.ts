@@ -53,6 +53,7 @@ export const parseLookup: SomeQueries<'lookup'>['lookup']['parse'] = fields({
   uploadId: optionalName,
   withBlocks: flag,
   withoutUsage: flag,
+  withoutBucket: flag,
   ...readOptions,
 });
 
@@ -90,11 +91,12 @@ export function lookupQueries(keyring: Keyring): SomeQueries<'getKey' | 'lookup'
           throw new StoreError('NotSupported', 'this gateway does not know snapshots: upgrade it');
         }
         const level = levelOf(reader);
+        const shown = bucket && !args.withoutBucket ? named : undefined;
         const result = {
           level,
           ...(level >= 2 && args.knownLevel && { revision: revisionOf(reader) }),
           ...(accessKey && { accessKey }),
-          ...(named && bucket && { bucket: await bucketInfo(reader, named, !args.withoutUsage) }),
+          ...(shown && { bucket: await bucketInfo(reader, shown, !args.withoutUsage) }),
         };
         if (bucket === undefined || key === undefined) return result;
         if (uploadId !== undefined) {

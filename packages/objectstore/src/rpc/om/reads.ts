@@ -76,6 +76,8 @@ export interface ReadQueries {
       isAsStored?: boolean;
       /** The bucket may look empty. The reply then stays the same during uploads (spec: O-115). */
       withoutUsage?: boolean;
+      /** The reply leaves the bucket out, because the caller has it (spec: O-115d). */
+      withoutBucket?: boolean;
       volume: string;
       bucket?: string;
       key?: string;

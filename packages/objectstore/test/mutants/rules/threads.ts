@@ -26,6 +26,12 @@ export const THREAD_ROWS: readonly Row[] = [
     'hasPassed && areUnchanged(this.#cells, kept.seen)',
     'hasPassed',
   ],
+  [
+    'thread: the common part of a lookup is checked only before the barrier',
+    LOOKUPS,
+    'areUnchanged(this.#cells, common.seen)',
+    'true',
+  ],
   ['thread: a barrier that fails counts', LOOKUPS, 'resolve(false)', 'resolve(true)'],
   [
     'thread, stamps: a deletion raises none',
@@ -76,6 +82,11 @@ const LOOKUP_TESTS = 'node/gateway/kept-lookups.test.ts';
 const READ_TESTS = 'node/gateway/thread-reads.test.ts';
 
 export const THREAD_EXCEPTIONS: readonly Exception[] = [
+  {
+    mutant: 'rule thread: the common part of a lookup',
+    reason: 'It takes a follower that applies a revocation during the barrier of a lookup.',
+    test: [LOOKUP_TESTS, 'a change of the common part'],
+  },
   {
     mutant: 'rule thread: a kept lookup joins',
     reason: 'It takes two repeated lookups on one thread, and a commit elsewhere between them.',
