@@ -34,9 +34,9 @@ export const SPACE_BYTES = 25e9;
 
 /** V8 compiles in each gateway thread, which takes `warmSeconds` of the two real cores. */
 const SIZES = [
-  { title: '4 KiB', bytes: 4 << 10, inFlight: 128, warmSeconds: { put: 55, get: 40 } },
-  { title: '256 KiB', bytes: 256 << 10, inFlight: 64, warmSeconds: { put: 35, get: 25 } },
-  { title: '8 MiB', bytes: 8 << 20, inFlight: 16, warmSeconds: { put: 20, get: 15 } },
+  { title: '4 KiB', bytes: 4 << 10, inFlight: 128, warmSeconds: { put: 60, get: 50 } },
+  { title: '256 KiB', bytes: 256 << 10, inFlight: 64, warmSeconds: { put: 40, get: 35 } },
+  { title: '8 MiB', bytes: 8 << 20, inFlight: 16, warmSeconds: { put: 25, get: 25 } },
 ] as const;
 
 type Name = 'Kontiki' | 'MinIO' | 'the floor';
@@ -82,10 +82,13 @@ async function systemOf(name: Name, { s3, processes, directory }: S3Service): Pr
 
 /** Returns the number of its requests. */
 async function warmUp(system: System, run: Workload, own: number, scale: number): Promise<number> {
-  const { name, machines } = system;
+  const { name, machines, load } = system;
+  load.keepConnections(false);
   if (name === 'Kontiki') {
     await startThreads(machines, (seconds) => run(system, 'start', seconds * scale));
   }
+  // A turn is too short for a node to even out new connections among its threads.
+  load.keepConnections(true);
   const seconds = { Kontiki: own, MinIO: MINIO_WARM_SECONDS, 'the floor': FLOOR_WARM_SECONDS };
   return (await run(system, 'warm', seconds[name] * scale)).taskSeconds.length;
 }

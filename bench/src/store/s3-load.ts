@@ -21,9 +21,16 @@ function elementOf(name: string, xml: string): string | undefined {
 export class S3Load {
   readonly #endpoint: S3Endpoint;
   readonly #content = new Content();
+  #kept: S3Connection[] | undefined;
 
   constructor(endpoint: S3Endpoint) {
     this.#endpoint = endpoint;
+  }
+
+  /** Whether each workload uses the connections of the one before, as an SDK's pool does. */
+  keepConnections(isKeeping: boolean): void {
+    for (const connection of this.#kept ?? []) connection?.[Symbol.dispose]();
+    this.#kept = isKeeping ? [] : undefined;
   }
 
   async createBucket(): Promise<void> {
@@ -139,14 +146,14 @@ export class S3Load {
     loop: Loop,
     task: (connection: S3Connection, index: number) => Promise<unknown>,
   ): Promise<Timing> {
-    const connections: S3Connection[] = [];
+    const connections = this.#kept ?? [];
     try {
       return await runLoop(loop, (index, lane) => {
         connections[lane] ??= new S3Connection(this.#endpoint);
         return task(connections[lane], index);
       });
     } finally {
-      for (const connection of connections) connection?.[Symbol.dispose]();
+      if (connections !== this.#kept) for (const one of connections) one?.[Symbol.dispose]();
     }
   }
 }
