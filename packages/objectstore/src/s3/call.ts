@@ -32,10 +32,11 @@ import type { S3Request } from './http/request.js';
 import type { Turnstile } from './http/turnstile.js';
 import type { InlineOffers } from './inline-offers.js';
 import type { S3Settings } from './settings.js';
+import type { SharedCount } from './tally.js';
 import type { Notes } from './telemetry.js';
 
 type Slots = Pick<Semaphore, 'acquire' | 'release'>;
-type Places = Pick<Semaphore, 'tryAcquire' | 'release' | 'used'>;
+type Places = Pick<SharedCount, 'tryAcquire' | 'release' | 'used'>;
 
 /** So little memory that the limit on connections bounds it. */
 export const TINY_BODY_BYTES = 16 * 1024;

@@ -29,7 +29,7 @@ export class GatewayMeter {
     this.#allPermits = tally.count('requests');
     registry.gauge('threads', () => team.threads?.() ?? 0);
     registry.gauge('connections', () => tally.count('connections').used);
-    registry.gauge('activeTransfers', () => tally.count('transfers').used);
+    registry.gauge('activeTransfers', () => Math.ceil(tally.count('transfers').used));
     registry.gauge('activeRequests', () => {
       this.#allPermits.set(permits.used);
       return this.#allPermits.used;

@@ -27,6 +27,7 @@ export interface S3Settings {
   readonly maxRequests: number;
   /**
    * Bodies that stream at full speed, downloads only in the first half. Others go range by range.
+   * A download below 2 MiB counts by its size, so eight of 256 KiB count as one.
    */
   readonly maxTransfers: number;
   /**

@@ -21,6 +21,9 @@ const COLUMNS = [
 
 export type Column = (typeof COLUMNS)[number];
 
+/** A place can be taken in so many parts. It is a power of two, so sums of parts are exact. */
+export const PARTS_OF_PLACE = 64;
+
 /** The size of the memory for this many gateways. */
 export const tallyBytesOf = (rows: number): number =>
   rows * COLUMNS.length * Int32Array.BYTES_PER_ELEMENT;
@@ -65,28 +68,28 @@ export class SharedCount {
     for (let at = this.#column; at < this.#cells.length; at += COLUMNS.length) {
       sum += Atomics.load(this.#cells, at);
     }
-    return sum;
+    return sum / PARTS_OF_PLACE;
   }
 
   set(own: number): void {
     this.#own = own;
-    Atomics.store(this.#cells, this.#ownCell, own);
+    Atomics.store(this.#cells, this.#ownCell, own * PARTS_OF_PLACE);
   }
 
   /** Takes a place whatever the limit, and returns how many all gateways use now. */
-  acquire(): number {
-    this.set(this.#own + 1);
+  acquire(places = 1): number {
+    this.set(this.#own + places);
     return this.used;
   }
 
   /** It counts before it looks, so that two gateways cannot both take the last place. */
-  tryAcquire(most = this.#limit): boolean {
-    if (this.acquire() <= most) return true;
-    this.release();
+  tryAcquire(most = this.#limit, places = 1): boolean {
+    if (this.acquire(places) <= most) return true;
+    this.release(places);
     return false;
   }
 
-  release(): void {
-    this.set(this.#own - 1);
+  release(places = 1): void {
+    this.set(this.#own - places);
   }
 }

@@ -30,7 +30,7 @@ export const S3_METRICS = defineMetrics({
     failedThreads: counter('Gateway threads that have died, hung or failed to start'),
     connections: gauge('Open connections'),
     activeRequests: gauge('Requests being served'),
-    activeTransfers: gauge('Bodies that stream at full speed'),
+    activeTransfers: gauge('Bodies that stream at full speed; a short download counts in part'),
     spooled: gauge('Bytes of slow uploads that wait on the disk', { unit: 'bytes' }),
     hashThreads: gauge('Always 0: a body is hashed on the thread that receives it'),
   },

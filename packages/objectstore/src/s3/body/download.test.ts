@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { Semaphore } from 'kontiki/internal';
 import type { Call } from '../call.js';
+import { Tally } from '../tally.js';
 import { sendContent } from './download.js';
 
 const SIZE = 300_000;
@@ -12,7 +13,7 @@ test('a download does not wait behind those whose clients are slow', async () =>
   const limiter = (most: number) => new Semaphore(most);
   const turns: (() => void)[] = [];
   const services = {
-    transfers: limiter(0),
+    transfers: new Tally().count('transfers'),
     ranges: limiter(1),
     slowRanges: limiter(1),
     slowDownloads: new Set(),
@@ -63,7 +64,7 @@ test('a download does not wait behind those whose clients are slow', async () =>
 for (const isFlushed of [true, false]) {
   const what = isFlushed ? 'ends once the kernel has its bytes' : 'lasts while bytes wait';
   test(`the transfer of a stream ${what}`, async () => {
-    const transfers = new Semaphore(2);
+    const transfers = new Tally().count('transfers');
     const services = { transfers, slowDownloads: new Set(), settings: { maxTransfers: 2 } };
     const exchange = {
       status: 200,
@@ -81,6 +82,43 @@ for (const isFlushed of [true, false]) {
       },
     });
     await setImmediate();
-    assert.equal(transfers.used, isFlushed ? 0 : 1);
+    assert.equal(transfers.used > 0, !isFlushed);
+  });
+}
+
+const KIB = 1024;
+
+for (const [size, streams] of [
+  [17 * KIB, 128],
+  [256 * KIB, 16],
+  [257 * KIB, 14],
+  [2048 * KIB, 2],
+  [100_000 * KIB, 2],
+]) {
+  test(`two transfers are enough to stream ${streams} downloads of ${size} bytes`, async () => {
+    const transfers = new Tally().count('transfers');
+    let inRanges = 0;
+    const ranges = { run: () => new Promise(() => inRanges++) };
+    const services = { transfers, ranges, slowDownloads: new Set(), settings: { maxTransfers: 4 } };
+    const diskError = new Error('the disk has failed');
+    let failReads: (error: Error) => void;
+    const reading = new Promise((_, reject) => {
+      failReads = reject;
+    });
+    const downloads = Array.from({ length: 200 }, () =>
+      sendContent({ services, exchange: { status: 0 } } as unknown as Call, {
+        start: 0,
+        end: size,
+        begin: () => undefined,
+        async *read() {
+          yield await reading;
+        },
+      }),
+    );
+    await setImmediate();
+    assert.equal(inRanges, 200 - streams);
+    failReads(diskError);
+    await Promise.all(downloads.slice(0, streams).map((one) => assert.rejects(one, diskError)));
+    assert.equal(transfers.used, 0);
   });
 }

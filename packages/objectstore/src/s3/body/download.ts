@@ -7,6 +7,7 @@ import { loanOf } from 'kontiki/internal';
 import type { ReadRange } from '../../client/data/encryption.js';
 import { StoreError } from '../../model/errors.js';
 import { type Call, type Services, TINY_BODY_BYTES } from '../call.js';
+import { PARTS_OF_PLACE } from '../tally.js';
 
 export interface Download {
   readonly start: number;
@@ -27,6 +28,8 @@ interface Pace {
 }
 
 const STREAM_PACE: Pace = { sliceBytes: 1024 * 1024, patienceMs: 1000 };
+/** A stream holds at least two slices. A shorter download takes only its share of a transfer. */
+const TRANSFER_BYTES = 2 * STREAM_PACE.sliceBytes;
 const RANGE_PATIENCE_MS = 50;
 const SLICE_BYTES = 16 * 1024;
 export const MIN_RANGE_BYTES = 64 * 1024;
@@ -52,7 +55,8 @@ export async function sendContent(call: Call, download: Download): Promise<undef
       const from = start;
       const isTiny = end - start <= TINY_BODY_BYTES;
       if (fastRanges >= FAST_RANGES) slowDownloads.delete(call);
-      if (isTiny || (fastRanges >= FAST_RANGES && transfers.tryAcquire(mostStreams))) {
+      const share = shareOf(end - start);
+      if (isTiny || (fastRanges >= FAST_RANGES && transfers.tryAcquire(mostStreams, share))) {
         start = await (isTiny ? send : stream)(call, download, { start, end }, STREAM_PACE);
         if (start < end) slowDownloads.add(call);
         fastRanges = 0;
@@ -77,7 +81,10 @@ export async function sendContent(call: Call, download: Download): Promise<undef
   await exchange.end();
 }
 
-/** The caller has taken a transfer, which this releases. */
+const shareOf = (bytes: number): number =>
+  Math.min(1, Math.ceil((bytes / TRANSFER_BYTES) * PARTS_OF_PLACE) / PARTS_OF_PLACE);
+
+/** The caller has taken the range's share of a transfer, which this releases. */
 async function stream(
   call: Call,
   download: Download,
@@ -90,7 +97,7 @@ async function stream(
     if (!call.exchange.flush()) await call.exchange.drained();
     return position;
   } finally {
-    call.services.transfers.release();
+    call.services.transfers.release(shareOf(range.end - range.start));
   }
 }
 
