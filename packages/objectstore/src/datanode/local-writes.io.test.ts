@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
+import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import { NULL_LOGGER, nodeRuntime, RaftGroupId } from 'kontiki';
 import type { BlockRef, Pipeline } from '../model/blocks.js';
@@ -22,6 +23,12 @@ function clientAt(cluster: Datanodes, node: TestNode, more: Partial<BlockClientO
       const bytes = randomBytes(length);
       const parts = [bytes.subarray(0, 99), bytes.subarray(99)];
       return { bytes, ref: await client.writeBlock(block, parts, { packedBytes: 2 * MIB }) };
+    },
+    /** Resolves to undefined if the block must go through Raft instead. */
+    stream(pipeline: Pipeline, length: number) {
+      const block = { containerId: CONTAINER, localId: cluster.newLocalId(), pipeline };
+      const data = Readable.from([randomBytes(length)]);
+      return client.streamBlock(block, data, new AbortController().signal, length);
     },
     [Symbol.asyncDispose]: () => client.close(),
   };
@@ -128,3 +135,19 @@ test('a write in process gives up on a datanode that hangs', async () => {
     });
   }
 });
+
+for (const members of [1, 3]) {
+  test(`a block for a closed container of ${members} is not sent again through Raft`, async () => {
+    await using cluster = await Datanodes.start(members);
+    const pipeline = await cluster.pipeline();
+    await cluster.write(pipeline, CONTAINER, KIB);
+    await cluster.closeContainer(pipeline, CONTAINER);
+    for (const localWrites of [() => cluster.node(0).role?.writes, undefined]) {
+      await using client = clientAt(cluster, cluster.node(0), { localWrites });
+      await assert.rejects(client.stream(pipeline, 3 * MIB), {
+        reason: 'ContainerClosed',
+        message: /container 1 is closed/,
+      });
+    }
+  });
+}

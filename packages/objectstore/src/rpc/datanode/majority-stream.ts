@@ -9,7 +9,7 @@ import {
 import { within } from '../../common/time.js';
 import { type BlockId, type BlockRef, CHUNK_BYTES, type Pipeline } from '../../model/blocks.js';
 import { type Chunk, RunningChecksums } from '../../model/checksums.js';
-import { isStoreError, messageOf } from '../../model/errors.js';
+import { isStoreError, messageOf, StoreError } from '../../model/errors.js';
 import { frameRequest } from '../../proto/datanode-request.js';
 import { CONTAINER_NOT_OPEN_CLASS, Command, createRequest } from '../../proto/datanode-types.js';
 import { chunkAt, type Parts, slicesOf } from './slices.js';
@@ -56,6 +56,15 @@ export const isNotOpen = (error: unknown): boolean =>
   isStoreError(error, 'ContainerClosed') ||
   (error instanceof StateMachineException && error.causeClass === CONTAINER_NOT_OPEN_CLASS) ||
   (error instanceof RaftException && error.wireMessage.includes(CONTAINER_NOT_OPEN_CLASS));
+
+/**
+ * A closed container never opens again (spec: O-1), so Raft would refuse the block too. Other
+ * refusals of the same class may concern only one member, such as one with a full disk.
+ */
+function throwIfClosed(error: unknown): void {
+  const [why] = (isNotOpen(error) && /container \d+ is closed/.exec(messageOf(error))) || [];
+  if (why !== undefined) throw new StoreError('ContainerClosed', why, { cause: error });
+}
 
 /**
  * Sends one block to a pipeline by data streams, and commits it when the leader and a majority have
@@ -125,6 +134,7 @@ export class MajorityStream {
       this.#write.signal?.throwIfAborted();
       const { pipeline, logger } = this.#deps;
       logger.log('debug', `a data stream to pipeline ${pipeline.id} failed: ${messageOf(error)}`);
+      throwIfClosed(error);
       return undefined;
     }
   }
@@ -229,6 +239,7 @@ export class MajorityStream {
 
   #tryCommit(chunks: Chunk[]): Promise<BlockRef | undefined> {
     return this.#deps.commit(chunks).catch((error) => {
+      throwIfClosed(error);
       if (isNotOpen(error)) return undefined;
       throw error;
     });
