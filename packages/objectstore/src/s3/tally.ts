@@ -22,7 +22,7 @@ const COLUMNS = [
 export type Column = (typeof COLUMNS)[number];
 
 /** A place can be taken in so many parts. It is a power of two, so sums of parts are exact. */
-export const PARTS_OF_PLACE = 64;
+export const PARTS_OF_PLACE = 16;
 
 /** The size of the memory for this many gateways. */
 export const tallyBytesOf = (rows: number): number =>

@@ -89,9 +89,9 @@ for (const isFlushed of [true, false]) {
 const KIB = 1024;
 
 for (const [size, streams] of [
-  [17 * KIB, 128],
+  [17 * KIB, 32],
   [256 * KIB, 16],
-  [257 * KIB, 14],
+  [257 * KIB, 10],
   [2048 * KIB, 2],
   [100_000 * KIB, 2],
 ]) {
