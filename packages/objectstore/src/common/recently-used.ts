@@ -15,6 +15,7 @@ const ADMITTED_SHARE = 1 / 8;
  */
 export class RecentlyUsed<Value> {
   readonly #maxBytes: number;
+  readonly #largestBytes: number;
   readonly #bytesOf: (value: Value) => number;
   readonly #timers: Pick<Timers, 'schedule'>;
   #young = new Map<string, Value>();
@@ -29,8 +30,10 @@ export class RecentlyUsed<Value> {
     maxBytes: number,
     bytesOf: (value: Value) => number,
     timers: Pick<Timers, 'schedule'>,
+    largestBytes = maxBytes * LARGEST_SHARE,
   ) {
     this.#maxBytes = maxBytes;
+    this.#largestBytes = largestBytes;
     this.#bytesOf = bytesOf;
     this.#timers = timers;
   }
@@ -57,7 +60,7 @@ export class RecentlyUsed<Value> {
   set(name: string, value: Value): void {
     const bytes = ENTRY_BYTES + name.length + this.#bytesOf(value);
     this.delete(name);
-    if (bytes > this.#maxBytes * LARGEST_SHARE) return;
+    if (bytes > this.#largestBytes) return;
     if (this.#youngBytes + bytes > this.#maxBytes / 2) this.#age(this.#old.size > 0);
     this.#young.set(name, value);
     this.#youngBytes += bytes;

@@ -20,7 +20,10 @@ const OTHERS = table<object>('s');
 type Api = Pick<MainApi, 'control' | 'lookUp'>;
 
 interface Args {
+  readonly volume?: string;
+  readonly bucket?: string;
   readonly key?: string;
+  readonly withoutBucket?: boolean;
   readonly accessKeyId?: string;
   readonly withoutUsage?: boolean;
   readonly scans?: boolean;
@@ -48,7 +51,7 @@ async function setUp(t: TestContext) {
   const dispatch: ControlHandler = async ({ method, args, onRead }) => {
     calls.push(method);
     if (method === 'catchUp') return await member.barrier();
-    const { key, accessKeyId, scans, moreRows = 0 } = args as Args;
+    const { volume, bucket, withoutBucket, key, accessKeyId, scans, moreRows = 0 } = args as Args;
     asked.push([accessKeyId, key].join());
     if (key !== undefined) await member.beforeKey();
     return await database.read(async (reader) => {
@@ -56,7 +59,8 @@ async function setUp(t: TestContext) {
       for (let n = 0; n < moreRows; n++) await reader.load(OTHERS, `${n}`);
       const row = key && (await reader.load(ROWS, key));
       if (scans || accessKeyId === 'scanning') await reader.scan(OTHERS).next();
-      return { accessKey, key: row && { blocks: [], ...row } };
+      const ofBucket = bucket && !withoutBucket && { bucket: `${volume}/${bucket}` };
+      return { accessKey, ...ofBucket, key: row && { blocks: [], ...row } };
     }, onRead);
   };
   const common = { timers: runtime.timers, onFailure: assert.ifError };
@@ -93,6 +97,11 @@ async function setUp(t: TestContext) {
       const args = { accessKeyId, key, withoutUsage: true };
       const reply = await lookups.lookUp({ service: 'om', method: 'lookup', requestId: '', args });
       return [reply.accessKey?.role, reply.key?.size];
+    },
+    async bucketOf(volume: string, bucket: string) {
+      const args = { volume, bucket, accessKeyId: 'ann', key: 'a', withoutUsage: true };
+      return (await lookups.lookUp({ service: 'om', method: 'lookup', requestId: '', args }))
+        .bucket;
     },
     put: (key: string, row: object) => database.write((tx) => tx.put(ROWS, key, row)),
     async sizeOf(key: string, more?: Omit<Args, 'key'>): Promise<number | undefined> {
@@ -195,6 +204,31 @@ test('keys share the common part of their lookups, and users share a key (O-115d
   grant('ann', 'reader');
   assert.deepEqual(await readAs('ann', 'a'), ['reader', 1]);
   assert.deepEqual(asked, ['ann,', ',a', ',b', 'bob,', 'eve,', 'ann,']);
+});
+
+test('each bucket has a common part of its own (O-115d)', async (t) => {
+  const { bucketOf } = await setUp(t);
+  const found = [await bucketOf('v', 'a'), await bucketOf('v', 'b'), await bucketOf('w', 'a')];
+  assert.deepEqual(found, ['v/a', 'v/b', 'w/a']);
+});
+
+test('a common part is kept also with the longest policies (O-115d)', async (t) => {
+  const { put, grant, readAs, asked } = await setUp(t);
+  put('a', { size: 1 });
+  for (const length of [33_000, 400_000]) {
+    grant('ann', '.'.repeat(length));
+    for (let round = 0; round < 3; round++) await readAs('ann', 'a');
+  }
+  assert.deepEqual(asked, ['ann,', ',a', 'ann,']);
+});
+
+test('many access keys drive out no kept key (O-115d)', async (t) => {
+  const { sizeOf, readAs, asked } = await setUp(t);
+  await sizeOf('kept');
+  await Promise.all(Array.from({ length: 600 }, (_, n) => readAs(`${n}`.padEnd(32_000, '.'), 'a')));
+  asked.length = 0;
+  await sizeOf('kept');
+  assert.deepEqual(asked, []);
 });
 
 test('a change of the common part is seen while a key is looked up (O-115d)', async (t) => {

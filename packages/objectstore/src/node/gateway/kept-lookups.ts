@@ -27,6 +27,9 @@ import type { StoreRuntime } from '../../rpc/transport.js';
 import type { MainApi, ThreadApi } from './protocol.js';
 
 const MAX_BYTES = 16 * 1024 * 1024;
+const MAX_COMMON_BYTES = 8 * 1024 * 1024;
+/** Enough for the longest policies of a user and of a bucket, as text and decoded. */
+const LARGEST_COMMON_BYTES = 1024 * 1024;
 const BARRIER: ControlRequest = { service: 'om', method: 'catchUp', requestId: '', args: {} };
 
 type Args = ArgsOf<OmQueries, 'lookup'>;
@@ -35,8 +38,11 @@ interface Kept {
   /** JSON, which is compact, and gives each request objects of its own. */
   readonly text: string;
   readonly seen: SeenStamps;
-  /** Only of a common part: the decoded text, which all its requests share. */
-  readonly reply?: object;
+}
+
+interface Common extends Kept {
+  /** The decoded text, which all its requests share. */
+  readonly reply: object;
 }
 
 export interface KeptLookupsOptions {
@@ -49,8 +55,8 @@ export interface KeptLookupsOptions {
   onPlaces(places: readonly PlacedBlock[], isKept: boolean): void;
 }
 
-const bytesOf = ({ text, seen, reply }: Kept): number =>
-  (reply === undefined ? 1 : 2) * text.length + 8 * seen.length;
+const bytesOf = ({ text, seen }: Kept): number => text.length + 8 * seen.length;
+const bytesOfCommon = (common: Common): number => bytesOf(common) + common.text.length;
 
 const requestOf = (args: object): ControlRequest => ({
   service: 'om',
@@ -64,13 +70,16 @@ export class KeptLookups {
   readonly #cells: Int32Array;
   /** By their arguments. */
   readonly #kept: RecentlyUsed<Kept>;
+  readonly #common: RecentlyUsed<Common>;
   /** The barrier that has not been asked for yet. */
   #nextBarrier: Promise<boolean> | undefined;
 
   constructor(options: KeptLookupsOptions) {
     this.#options = options;
     this.#cells = new Int32Array(options.stamps);
-    this.#kept = new RecentlyUsed(MAX_BYTES, bytesOf, options.runtime.timers);
+    const { timers } = options.runtime;
+    this.#kept = new RecentlyUsed(MAX_BYTES, bytesOf, timers);
+    this.#common = new RecentlyUsed(MAX_COMMON_BYTES, bytesOfCommon, timers, LARGEST_COMMON_BYTES);
   }
 
   /** Serves a control request for the OM's `lookup`. */
@@ -81,8 +90,8 @@ export class KeptLookups {
     if (args.key === undefined || !withoutUsage) return await this.#keptOrAsked(request);
     const shared = requestOf({ volume, bucket, accessKeyId, isAsStored, knownLevel, withoutUsage });
     const observe = this.#options.runtime.observeKeptLookup?.(shared);
-    const name = `common ${JSON.stringify(shared.args)}`;
-    const common = this.#unchanged(name) ?? (await this.#fetchCommon(name, shared.args));
+    const name = JSON.stringify(shared.args);
+    const common = this.#keptCommon(name) ?? (await this.#fetchCommon(name, shared.args));
     if (common !== undefined) {
       const own = Object.assign({}, args, { accessKeyId: undefined, withoutBucket: true });
       const reply = await this.#keptOrAsked(requestOf(own));
@@ -95,17 +104,17 @@ export class KeptLookups {
     return await this.#keptOrAsked(request);
   }
 
-  #unchanged(name: string): Kept | undefined {
-    const kept = this.#kept.get(name);
+  #keptCommon(name: string): Common | undefined {
+    const kept = this.#common.get(name);
     return kept !== undefined && areUnchanged(this.#cells, kept.seen) ? kept : undefined;
   }
 
   /** Undefined if stamps cannot show that the reply still holds. */
-  async #fetchCommon(name: string, args: unknown): Promise<Kept | undefined> {
+  async #fetchCommon(name: string, args: unknown): Promise<Common | undefined> {
     const { channel, parse } = this.#options;
     const { result, seen } = await channel.call('lookUp', { args: parse(args), isToKeep: true });
     const common = seen && { text: JSON.stringify(result), seen, reply: result as object };
-    if (common !== undefined) this.#kept.set(name, common);
+    if (common !== undefined) this.#common.set(name, common);
     return common;
   }
 

@@ -35,6 +35,14 @@ test('each request of a client is verified by its own signature', () => {
   assert.equal(read('/b/1', fieldsOf('/b/1', 'KEX')).accessKeyId, 'KEX');
 });
 
+test('each request of a client is verified by its own list of signed headers', () => {
+  read('/b/1', fieldsOf('/b/1')).verify('secret', NOW_MS);
+  const fields = fieldsOf('/b/1').replace(NAMES, `accept;${NAMES}`);
+  assert.throws(() => read('/b/1', fields).verify('secret', NOW_MS), {
+    code: 'SignatureDoesNotMatch',
+  });
+});
+
 test('the signature need not be the last field of its header', () => {
   const fields = fieldsOf('/b/1').split(', ').reverse().join(',');
   read('/b/1', fields).verify('secret', NOW_MS);
