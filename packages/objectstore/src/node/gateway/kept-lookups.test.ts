@@ -30,20 +30,8 @@ interface Args {
   readonly moreRows?: number;
 }
 
-/** A thread, and a member whose lookup gives a row. `calls` has what the member was asked. */
-async function setUp(t: TestContext) {
-  const folder = await mkdtemp(join(tmpdir(), 'kontiki-kept-'));
-  const runtime = new ManualRuntime();
-  const stamps = new RowStamps();
-  const database = await Database.open({
-    directory: join(folder, 'db'),
-    format: { name: 'test', version: 1 },
-    storage: storageOf(),
-    runtime,
-    stamps,
-    onFailure: () => undefined,
-  });
-  t.after(() => database.close().then(() => rm(folder, { recursive: true })));
+/** A member whose lookup gives a row. `calls` has what the member was asked. */
+function memberOf(database: Database) {
   const calls: string[] = [];
   const asked: string[] = [];
   const nothing = async (): Promise<void> => undefined;
@@ -63,6 +51,24 @@ async function setUp(t: TestContext) {
       return { accessKey, ...ofBucket, key: row && { blocks: [], ...row } };
     }, onRead);
   };
+  return { calls, asked, member, dispatch };
+}
+
+/** A thread and such a member. */
+async function setUp(t: TestContext) {
+  const folder = await mkdtemp(join(tmpdir(), 'kontiki-kept-'));
+  const runtime = new ManualRuntime();
+  const stamps = new RowStamps();
+  const database = await Database.open({
+    directory: join(folder, 'db'),
+    format: { name: 'test', version: 1 },
+    storage: storageOf(),
+    runtime,
+    stamps,
+    onFailure: () => undefined,
+  });
+  t.after(() => database.close().then(() => rm(folder, { recursive: true })));
+  const { calls, asked, member, dispatch } = memberOf(database);
   const common = { timers: runtime.timers, onFailure: assert.ifError };
   const main = new Channel<Api, ThreadApi>({
     ...common,

@@ -95,7 +95,8 @@ export class KeptLookups {
     if (common !== undefined) {
       const own = Object.assign({}, args, { accessKeyId: undefined, withoutBucket: true });
       const reply = await this.#keptOrAsked(requestOf(own));
-      // That part has passed a barrier, and is from the state that these stamps describe (spec: O-115d).
+      // That part has passed a barrier, and is from the state that these stamps describe
+      // (spec: O-115d).
       if (areUnchanged(this.#cells, common.seen)) {
         observe?.(common.text);
         return Object.assign({}, common.reply, reply);

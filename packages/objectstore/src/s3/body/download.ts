@@ -29,8 +29,8 @@ interface Pace {
 
 const STREAM_PACE: Pace = { sliceBytes: 1024 * 1024, patienceMs: 1000 };
 /**
- * A stream holds at least two slices. A shorter download takes only its share of a transfer, rounded
- * up to 128 KiB, since a read begins and ends with whole checksums and encrypted segments.
+ * A stream holds at least two slices. A shorter download takes only its share of a transfer,
+ * rounded up to 128 KiB, since a read begins and ends with whole checksums and encrypted segments.
  */
 const TRANSFER_BYTES = 2 * STREAM_PACE.sliceBytes;
 const RANGE_PATIENCE_MS = 50;
