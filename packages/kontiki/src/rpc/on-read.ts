@@ -4,6 +4,25 @@ interface SocketInternals {
   readonly _handle?: { useUserBuffer?(buffer: Uint8Array): void } | null;
 }
 
+const NEVER_DETACHED = new ArrayBuffer(0);
+
+/** Node's native code finds the memory of a view without this property. */
+class SharedTarget extends Uint8Array<ArrayBufferLike> {
+  override get buffer(): ArrayBuffer {
+    return NEVER_DETACHED;
+  }
+}
+
+/**
+ * The same bytes in a form that `onread.buffer` may return, and that serves nothing else. After
+ * each read, Node 26.15 asks the target's `buffer` whether it is detached. That call throws for
+ * shared memory.
+ */
+export function readTargetOf(bytes: Uint8Array): Uint8Array {
+  const { buffer, byteOffset, length } = bytes;
+  return buffer instanceof SharedArrayBuffer ? new SharedTarget(buffer, byteOffset, length) : bytes;
+}
+
 /**
  * Gives a connected socket the `onread` option, which Node's API offers to connecting sockets only.
  * Returns false, having changed nothing, on a Node version whose sockets are built differently.

@@ -3,6 +3,7 @@ import { toError } from '../../common/errors.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
 import { RaftIOException, TimeoutIOException } from '../../protocol/exceptions.js';
 import { NEVER, Watchdog } from '../../runtime/watchdog.js';
+import { readTargetOf } from '../on-read.js';
 import { type Direction, encodeHead } from './packet-codec.js';
 import { PacketReader, type ReceiveMemory } from './packet-reader.js';
 import type { PacketConnection, PacketHead, PacketListener } from './types.js';
@@ -60,7 +61,7 @@ export class SocketConnection implements PacketConnection {
       () => this.destroy(new TimeoutIOException(`a packet is incomplete after ${STALL_MS} ms`)),
     );
     this.socket = open({
-      buffer: () => (this.#state === 'open' ? this.#reader.target() : DISCARDED),
+      buffer: () => (this.#state === 'open' ? readTargetOf(this.#reader.target()) : DISCARDED),
       callback: (count) => this.#onRead(count),
     });
     this.socket.setNoDelay(true).setKeepAlive(true, KEEPALIVE_MS);

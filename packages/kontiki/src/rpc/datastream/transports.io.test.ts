@@ -8,7 +8,7 @@ import { nodeRuntime } from '../../runtime/node-runtime.js';
 import { createTlsIssuer } from '../../testing/certificates.js';
 import { eventually } from '../../testing/eventually.js';
 import { ListenError } from '../listen-error.js';
-import { installOnRead } from '../on-read.js';
+import { installOnRead, readTargetOf } from '../on-read.js';
 import type { PeerIdentity, TlsOptions } from '../transport.js';
 import { MemoryStreamNetwork } from './memory-transport.js';
 import { createHead } from './packet-codec.js';
@@ -164,4 +164,15 @@ test('accepted sockets of this Node version read into our buffers', async () => 
   await once(socket.resume(), 'close');
   server.close();
   assert.equal(`${buffer}`, 'abc');
+});
+
+test('a socket reads into a part of shared memory', async () => {
+  const server = createServer((socket) => socket.end('abc')).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const shared = Buffer.from(new SharedArrayBuffer(5)).fill('.');
+  const onread = { buffer: () => readTargetOf(shared.subarray(1, 4)), callback: () => true };
+  const { port } = server.address() as AddressInfo;
+  await once(connect({ port, host: '127.0.0.1', onread }), 'close');
+  server.close();
+  assert.equal(`${shared}`, '.abc.');
 });
