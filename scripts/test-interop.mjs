@@ -7,7 +7,7 @@
  * A whole run must show what contributing/interop-results.md says; --write writes it. --results
  * keeps the results of each file that passes, and a whole run skips the files that it finds there.
  *
- * Without a JDK (17 or newer) or Maven there is nothing to run, which is said and is no failure; it
+ * Without a JDK (25 or newer) or Maven there is nothing to run, which is said and is no failure; it
  * is one where CI is set.
  */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';

@@ -45,7 +45,7 @@ function installInto(home, client) {
     const options = ['--no-audit', '--no-fund', '--ignore-scripts'];
     run('npm', 'install', ...options, '--prefix', home, ...npm);
   } else if (maven !== undefined) {
-    const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy';
+    const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy';
     run('mvn', '--quiet', '--batch-mode', goal, `-Dartifact=${maven}`, `-DoutputDirectory=${home}`);
     const archive = join(home, readdirSync(home)[0]);
     run('tar', '-xzf', archive, '-C', home, '--strip-components=1');

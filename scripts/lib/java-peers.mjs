@@ -5,7 +5,7 @@ import { REPOSITORY } from './files.mjs';
 
 const BUILD_TIMEOUT_MS = 600_000;
 const JAVA_PROJECT = join(REPOSITORY, 'interop', 'java');
-const OLDEST_JAVA = 17;
+const OLDEST_JAVA = 25;
 /** The program that exercises the classes that the tests use. */
 const REHEARSAL = 'kontiki.interop.Rehearsal';
 /** The release of which only the examples are run, too few times for an archive. */

@@ -184,6 +184,7 @@ export const compose = partOf(
         join(directory, 'slow-fsync.so'),
       ];
       execFileSync('gcc', [
+        '-std=gnu23',
         '-shared',
         '-fPIC',
         `-DDELAY_MS=${FSYNC_MS}`,

@@ -138,7 +138,7 @@ export async function download(sets: readonly ArtifactSet[]): Promise<void> {
 }
 
 async function runMaven(project: string): Promise<void> {
-  const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.6.1:build-classpath';
+  const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath';
   const args = ['--quiet', '--batch-mode', goal, '-Dmdep.outputFile=classpath'];
   const options = `-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${process.env['MAVEN_OPTS'] ?? ''}`;
   try {

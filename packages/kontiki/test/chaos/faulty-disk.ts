@@ -23,7 +23,8 @@ export class FaultyDisks {
   static compile(folder: string): FaultyDisks | string {
     if (process.platform !== 'linux') return 'it needs Linux';
     const library = join(folder, 'faulty-disk.so');
-    const options = ['-shared', '-fPIC', '-O2', '-o', library, SOURCE, '-ldl', '-lpthread'];
+    const flags = ['-std=gnu23', '-shared', '-fPIC', '-O2'];
+    const options = [...flags, '-o', library, SOURCE, '-ldl', '-lpthread'];
     const { error, status, stderr } = spawnSync('gcc', options, { encoding: 'utf8' });
     if (error !== undefined) return 'there is no gcc';
     return status === 0 ? new FaultyDisks(library) : `gcc failed: ${stderr}`;

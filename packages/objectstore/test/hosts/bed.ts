@@ -50,7 +50,8 @@ export class HostBed {
     if (!isInNamespaces()) throw new Error('a bed of hosts needs namespaces of its own');
     shell(`mount -t tmpfs -o size=12g none ${FOLDER}`);
     writeFileSync(join(FOLDER, 'resolv.conf'), `nameserver ${OWN.ip}\n`);
-    shell(`mount --bind resolv.conf /etc/resolv.conf; cc -O2 -o switch '${SWITCH_SOURCE}'`);
+    const compile = `cc -std=gnu23 -O2 -o switch '${SWITCH_SOURCE}'`;
+    shell(`mount --bind resolv.conf /etc/resolv.conf; ${compile}`);
     const child = spawn(join(FOLDER, 'switch'), { stdio: ['pipe', 'pipe', 'inherit'] });
     const replies = createInterface(child.stdout)[Symbol.asyncIterator]();
     this.#tell = async (...words) => {
