@@ -68,7 +68,7 @@ function describe({ home, name, types }, temporary, isCheck) {
 
 /** Writes a package's declarations without the members that are marked as internal. */
 function declareWithoutInternals(home) {
-  const compiler = join(REPOSITORY, 'node_modules/@typescript/native-preview/bin/tsgo');
+  const compiler = join(REPOSITORY, 'node_modules/@typescript/native/bin/tsc');
   const project = ['-p', join(home, 'tsconfig.build.json'), '--outDir', join(home, PUBLIC_ONLY)];
   const options = ['--emitDeclarationOnly', '--stripInternal', '--noCheck'];
   const once = ['--incremental', 'false', '--tsBuildInfoFile', 'null'];

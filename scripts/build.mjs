@@ -55,7 +55,7 @@ async function compile(home, sourceFolder, outFolder) {
     outbase: sourceFolder,
     format: 'esm',
     platform: 'node',
-    target: 'es2022',
+    target: 'es2025',
     sourcemap: true,
     metafile: true,
     write: false,
@@ -122,7 +122,7 @@ function declare({ home }) {
   if (!published.every((path) => existsSync(join(home, declarationOf(path))))) {
     rmSync(join(home, 'dist', '.tsbuildinfo'), { force: true });
   }
-  const compiler = join(REPOSITORY, 'node_modules/@typescript/native-preview/bin/tsgo');
+  const compiler = join(REPOSITORY, 'node_modules/@typescript/native/bin/tsc');
   const project = ['tsconfig.build.json', 'tsconfig.json'].map((name) => join(home, name));
   const options = ['-p', project.find(existsSync), '--emitDeclarationOnly'];
   const { status } = spawnSync(process.execPath, [compiler, ...options], { stdio: 'inherit' });

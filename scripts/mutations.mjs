@@ -67,7 +67,7 @@ function copyOfBuild() {
 /** The compiled file of a source with one fault in it. */
 function compileWith(mutation) {
   const text = readFileSync(join(REPOSITORY, LIBRARY, 'src', mutation.source), 'utf8');
-  const options = { loader: 'ts', format: 'esm', target: 'es2022' };
+  const options = { loader: 'ts', format: 'esm', target: 'es2025' };
   return transformSync(mutated(text, mutation), options).code;
 }
 

@@ -16,7 +16,7 @@ const own = (script, ...args) => [join(REPOSITORY, 'scripts', script), ...args];
 
 /** Longest first. */
 const PARTS = {
-  types: [join(modules, '@typescript/native-preview/bin/tsgo'), '-p', 'tsconfig.verify.json'],
+  types: [join(modules, '@typescript/native/bin/tsc'), '-p', 'tsconfig.verify.json'],
   imports: own('imports.mjs'),
   format: [
     join(modules, '@biomejs/biome/bin/biome'),
@@ -26,7 +26,7 @@ const PARTS = {
     '--max-diagnostics=200',
     '.',
   ],
-  web: [join(modules, '@typescript/native-preview/bin/tsgo'), '-p', 'packages/console/web'],
+  web: [join(modules, '@typescript/native/bin/tsc'), '-p', 'packages/console/web'],
   tidy: own('tidy.mjs'),
   purity: own('purity.mjs'),
   seams: own('seams.mjs'),

@@ -1,6 +1,6 @@
 # Build from the root of the repository:
 #   docker build --file deploy/objectstore/Dockerfile --tag kontiki-objectstore .
-ARG BASE=node:24-bookworm-slim
+ARG BASE=node:26-bookworm-slim
 
 # This stage is the same in both Dockerfiles, so that a builder runs it once.
 FROM ${BASE} AS package

@@ -1,5 +1,5 @@
 /**
- * Assembles a stand-in for `node:24-bookworm-slim` from Debian's and npm's packages, so that the
+ * Assembles a stand-in for `node:26-bookworm-slim` from Debian's and npm's packages, so that the
  * Dockerfiles build without a registry of images. Like the original it has Debian's minimal system
  * without package lists, curl and certificate authorities; the user `node` with the id 1000; and
  * Node, npm and an entry point in `/usr/local/bin`. It lacks yarn and corepack.
@@ -36,7 +36,7 @@ function installNode(root) {
   const local = (path) => join(root, 'usr/local', path);
   const node = `node-linux-${process.arch}`;
   const options = ['--no-save', '--no-audit', '--no-fund', '--ignore-scripts', '--loglevel=error'];
-  show('npm', 'install', ...options, '--prefix', folder, `${node}@24`, 'npm@11');
+  show('npm', 'install', ...options, '--prefix', folder, `${node}@26`, 'npm@11');
   copyFileSync(join(folder, 'node_modules', node, 'bin/node'), local('bin/node'));
   mkdirSync(local('lib/node_modules'));
   renameSync(join(folder, 'node_modules/npm'), local('lib/node_modules/npm'));

@@ -121,7 +121,7 @@ async function bundleOf(home, compiled, { path, modules, input, isTuned }) {
     bundle: true,
     format: 'esm',
     platform: 'node',
-    target: 'es2022',
+    target: 'es2025',
     sourcemap: 'external',
     sourcesContent: false,
     metafile: true,
@@ -147,7 +147,7 @@ async function bundleIoThread(home, compiled) {
     input: { entryPoints: [`./src/${sourceOf(IO_THREAD)}`] },
     isTuned: true,
   });
-  const options = { minifyWhitespace: true, minifySyntax: true, lineLimit: 200, target: 'es2022' };
+  const options = { minifyWhitespace: true, minifySyntax: true, lineLimit: 200, target: 'es2025' };
   return (await transform(code, options)).code + notices;
 }
 

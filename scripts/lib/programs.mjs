@@ -63,7 +63,7 @@ export async function embeddedPrograms(home) {
       bundle: true,
       format: 'esm',
       platform: 'node',
-      target: 'es2022',
+      target: 'es2025',
       minifyWhitespace: true,
       // Otherwise each line of a stack trace would hold the whole program.
       footer: { js: `//# sourceURL=kontiki/${source}` },
@@ -85,7 +85,7 @@ export async function bundleProgram(home, program) {
     packages: 'external',
     format: 'esm',
     platform: 'node',
-    target: 'es2022',
+    target: 'es2025',
     write: false,
     logLevel: 'warning',
     plugins: [withLibrary(entry, join(home, '../kontiki/src'))],

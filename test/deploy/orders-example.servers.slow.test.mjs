@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { isBuiltin } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -13,7 +12,7 @@ import { eventually, findFreePorts } from 'kontiki/testing';
 import { REPOSITORY } from '../../scripts/lib/files.mjs';
 
 const EXAMPLE = join(REPOSITORY, 'examples/orders');
-const DRIVER = process.env.KONTIKI_BETTER_SQLITE ?? (isBuiltin('node:sqlite') && 'node:sqlite');
+const DRIVER = process.env.KONTIKI_BETTER_SQLITE ?? 'node:sqlite';
 const WAIT_MS = 120_000;
 const PROBE_MS = 100;
 
@@ -138,14 +137,12 @@ test('the example compiles under strict TypeScript', (t) => {
     include: [EXAMPLE],
   };
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(config));
-  const compiler = join(REPOSITORY, 'node_modules/@typescript/native-preview/bin/tsgo');
+  const compiler = join(REPOSITORY, 'node_modules/@typescript/native/bin/tsc');
   const { status, stdout } = spawnSync(process.execPath, [compiler, '-p', folder]);
   assert.equal(status, 0, String(stdout));
 });
 
-test('a faulty release stops at its first process, and a good one fails no request', {
-  skip: !DRIVER && 'it needs SQLite: use .ci/with node-24',
-}, async (t) => {
+test('a faulty release stops at its first process, and a good one fails no request', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'kontiki-orders-'));
   if (!canMount) t.diagnostic('the temporary folders stay writable, because unshare is refused');
   await bundle(folder);

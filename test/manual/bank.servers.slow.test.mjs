@@ -62,7 +62,7 @@ test('the bank compiles under strict TypeScript, and wrong calls do not', (t) =>
     join(folder, 'tsconfig.json'),
     JSON.stringify({ compilerOptions, include: ['*.mts'] }),
   );
-  const compiler = join(REPOSITORY, 'node_modules/@typescript/native-preview/bin/tsgo');
+  const compiler = join(REPOSITORY, 'node_modules/@typescript/native/bin/tsc');
   const { status, stdout } = spawnSync(process.execPath, [compiler, '-p', folder], {
     encoding: 'utf8',
   });
@@ -79,7 +79,7 @@ test('the bank loses nothing when all three processes are killed under load', as
     rmSync(folder, { recursive: true, force: true });
   });
   for (const name of BANK) {
-    const { code } = transformSync(FILES.get(name), { loader: 'ts', target: 'node20' });
+    const { code } = transformSync(FILES.get(name), { loader: 'ts', target: 'node26' });
     writeFileSync(join(folder, name.replace('.mts', '.mjs')), code);
   }
   const ids = ['n0', 'n1', 'n2'];

@@ -1,4 +1,3 @@
-import { isBuiltin } from 'node:module';
 import { test } from 'node:test';
 import { followPage } from './lib/shell-page.mjs';
 
@@ -25,5 +24,4 @@ test('console.md does what it says, typed by a reader', (t) =>
     ['npx kontiki-console', 'node_modules/.bin/kontiki-console --port 9870'],
   ]));
 
-const skip = !isBuiltin('node:sqlite') && 'it needs Node 22.16: use .ci/with node-24';
-test('sqlite.md does what it says, typed by a reader', { skip }, (t) => followPage(t, 'sqlite.md'));
+test('sqlite.md does what it says, typed by a reader', (t) => followPage(t, 'sqlite.md'));

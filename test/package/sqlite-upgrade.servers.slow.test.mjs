@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { isBuiltin } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -37,7 +36,7 @@ const sourceOf = (home) => `
     queries: { all: (db) => db.all('SELECT id, name FROM orders ORDER BY id') },
   });`;
 
-const skip = isBuiltin('node:sqlite') ? unlessKnown(RELEASE) : 'use .ci/with node-24';
+const skip = unlessKnown(RELEASE);
 
 test('no call fails and no row is lost, whichever release leads', { skip }, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'kontiki-sqlite-upgrade-'));

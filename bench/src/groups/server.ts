@@ -127,7 +127,7 @@ async function onMessage(message: ServerSetup | Request | 'stop'): Promise<void>
     process.send?.('ready');
   } else if (message === 'stop') {
     await server?.stop();
-    process.disconnect();
+    process.disconnect?.();
   } else {
     process.send?.(await server?.handle(message));
   }

@@ -137,7 +137,7 @@ async function serve(): Promise<void> {
   // This also fires if the parent is killed.
   process.once('disconnect', () => void server.close(0));
   process.on('message', (message) => {
-    if (message === 'stop') process.disconnect();
+    if (message === 'stop') process.disconnect?.();
   });
   process.send?.(server.address.port);
 }

@@ -28,7 +28,7 @@ export async function loadModules(root, paths) {
     bundle: true,
     format: 'cjs',
     platform: 'node',
-    target: 'node20',
+    target: 'es2025',
     packages: 'external',
     // Its paths lead from the names of our packages to their sources.
     tsconfig: join(root, 'tsconfig.verify.json'),

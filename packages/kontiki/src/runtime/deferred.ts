@@ -1,3 +1,11 @@
+import { InvalidArgumentError } from '../common/errors.js';
+
+// npm only warns of an older Node. Without this check, a server would fail after its start.
+if (typeof Promise.withResolvers !== 'function') {
+  const found = `Kontiki needs Node 26 or newer, and this is ${process.version}`;
+  throw new InvalidArgumentError(`${found}: install a newer Node`);
+}
+
 /**
  * A promise with its resolve and reject functions. A rejection that nobody awaits is not reported
  * as unhandled.
@@ -8,16 +16,8 @@ export interface Deferred<T> {
   reject(error: unknown): void;
 }
 
-/** `Promise.withResolvers`, which Node 20 lacks. */
 export function createDeferred<T = void>(): Deferred<T> {
-  let resolvers: Pick<Deferred<T>, 'resolve' | 'reject'> | undefined;
-  const promise = new Promise<T>((resolve, reject) => {
-    resolvers = { resolve, reject };
-  });
-  promise.catch(() => undefined);
-  return {
-    promise,
-    resolve: (value) => resolvers?.resolve(value),
-    reject: (error) => resolvers?.reject(error),
-  };
+  const deferred = Promise.withResolvers<T>();
+  deferred.promise.catch(() => undefined);
+  return deferred;
 }

@@ -29,9 +29,8 @@ async function megabytes(...flags: string[]): Promise<{ lasting: number; most: n
 }
 
 test('the young generation stops growing, however fast it does', async () => {
-  const isNode20 = process.versions.node.startsWith('20.');
   const { lasting, most } = await megabytes();
-  assert.equal(lasting, isNode20 ? 16 : 8);
+  assert.equal(lasting, 8);
   assert.ok(most <= 16, `${most} MB`);
 });
 

@@ -1,8 +1,6 @@
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
-/** The V8 version of Node 20, which limits the young generation to two semi-spaces of 16 MB. */
-const LAST_V8_WITH_SMALL_LIMIT = 11;
 /** Semi-spaces double in size and hold a little less than their size: this detects one of 8 MB. */
 const FULL_GROWN_BYTES = 6 * 1024 * 1024;
 
@@ -13,7 +11,7 @@ export function youngCapacityBytes(): number {
 }
 
 /**
- * Stops the young generation from growing beyond two semi-spaces of 8 MB. Node 24 grows them to 64
+ * Stops the young generation from growing beyond two semi-spaces of 8 MB. V8 grows them to 64
  * MB, which makes a busy leader over 100 MB larger and no faster. The real limit can be set only at
  * process start, and is respected if it was. Changes a process-wide flag, so it is for programs,
  * not for libraries. Returns a function that stops it.
@@ -21,8 +19,7 @@ export function youngCapacityBytes(): number {
 export function boundYoungGeneration(): () => void {
   const { NODE_OPTIONS: options = '' } = process.env;
   const isChosen = /semi[-_]space/.test([options, ...process.execArgv].join(' '));
-  const isSmall = Number.parseInt(process.versions.v8, 10) <= LAST_V8_WITH_SMALL_LIMIT;
-  if (isChosen || isSmall) return () => undefined;
+  if (isChosen) return () => undefined;
   let mayGrow = true;
   const allow = (isAllowed: boolean) => {
     if (isAllowed === mayGrow) return;

@@ -158,8 +158,8 @@ export function loadDriver(name: string): Driver {
   } catch (cause) {
     throw new InvalidArgumentError(
       `cannot load the SQLite driver ${name} ` +
-        `(${messageOf(cause).split('\n', 1)}): use node:sqlite ` +
-        'on Node 22.16 or newer, or install better-sqlite3 and set "driver" to ' +
+        `(${messageOf(cause).split('\n', 1)}): use node:sqlite, ` +
+        'or install better-sqlite3 and set "driver" to ' +
         "import.meta.resolve('better-sqlite3')",
       { cause },
     );

@@ -1,13 +1,8 @@
-import { isBuiltin } from 'node:module';
 import { type TestContext, test } from 'node:test';
 
 const better = process.env['KONTIKI_BETTER_SQLITE'];
 const DRIVERS = [
-  [
-    'node:sqlite',
-    'node:sqlite',
-    !isBuiltin('node:sqlite') && 'it needs Node 22.16: use .ci/with node-24',
-  ],
+  ['node:sqlite', 'node:sqlite', false],
   ['better-sqlite3', better ?? '', better === undefined && 'use .ci/with better-sqlite3'],
 ] as const;
 

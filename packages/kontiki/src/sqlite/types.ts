@@ -83,7 +83,7 @@ export interface SqliteMachineSpec<C, Q, Validators, Slow = SlowQueries>
     'initial' | 'migrate'
   > {
   /**
-   * `node:sqlite`, from Node 22.16 on, or `better-sqlite3`, which you install. For the latter, a
+   * `node:sqlite`, or `better-sqlite3`, which you install. For the latter, a
    * path or `import.meta.resolve('better-sqlite3')` works too. Only servers load it.
    */
   readonly driver: string;

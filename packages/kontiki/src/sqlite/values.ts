@@ -22,7 +22,7 @@ function bound(value: unknown, key: number | string, refusesNul: boolean): Value
   if (typeof value === 'string') {
     throw new UnsupportedValueError(
       `the SQL parameter ${name} has the character U+0000, at which node:sqlite of Node 22 cuts ` +
-        'a text: remove it, pass bytes, or run all members on Node 24 or with better-sqlite3',
+        'a text: remove it, pass bytes, or run all members on Node 26',
     );
   }
   if (value === undefined) {

@@ -13,7 +13,7 @@ function mapped(path: string): string {
   const source = new URL(`../../src/${path.replace(/\.js$/, '.ts')}`, import.meta.url);
   const map = { sourcemap: 'inline', sourcefile: source.href } as const;
   const text = readFileSync(source, 'utf8');
-  return transformSync(text, { loader: 'ts', target: 'es2022', ...map }).code;
+  return transformSync(text, { loader: 'ts', target: 'es2025', ...map }).code;
 }
 
 const compiled = new Map<string, string>();
@@ -28,6 +28,6 @@ for (const path of readdirSync(UNBUNDLED, { recursive: true, encoding: 'utf8' })
 const title = process.env['KONTIKI_MUTANT'];
 for (const [path, text] of title === undefined ? [] : mutatedSources(mutantNamed(title))) {
   const url = new URL(`../../dist/${path.replace(/\.ts$/, '.js')}`, import.meta.url);
-  compiled.set(url.href, transformSync(text, { loader: 'ts', target: 'es2022' }).code);
+  compiled.set(url.href, transformSync(text, { loader: 'ts', target: 'es2025' }).code);
 }
 register('./loader.js', import.meta.url, { data: compiled });

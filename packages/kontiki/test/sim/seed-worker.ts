@@ -9,25 +9,11 @@ import type { SeedReport } from './totals.js';
 const ENDLESS_MS = getPriority() > 0 ? 3_600_000 : 600_000;
 const PROGRAM = fileURLToPath(new URL('./seed-process.js', import.meta.url));
 
-/**
- * Every run executes nearly all of the library, but each part only rarely, so V8 keeps optimizing
- * for about a hundred runs. Less inlining shortens that without slowing the code. Later versions
- * have a fast optimizer and different flags.
- */
-const FOR_MUCH_CODE =
-  Number.parseInt(process.versions.v8, 10) > 11
-    ? []
-    : [
-        '--always-sparkplug',
-        '--max-inlined-bytecode-size-cumulative=300',
-        '--interrupt-budget=135000',
-      ];
-
 /** A process that runs one seed after the other. */
 class SeedWorker {
   readonly #child: ChildProcess = fork(PROGRAM, {
     // Stack traces are useless in bulk runs; `--seed` shows them for a single run.
-    execArgv: [...process.execArgv, '--stack-trace-limit=0', ...FOR_MUCH_CODE],
+    execArgv: [...process.execArgv, '--stack-trace-limit=0'],
     serialization: 'advanced',
   });
 

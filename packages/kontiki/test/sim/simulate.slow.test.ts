@@ -35,7 +35,7 @@ test('equal seeds give equal runs, whatever ran before, and whichever Node runs 
   assert.deepEqual(again.eventsByKind, first.eventsByKind);
   assert.notEqual(other.hash, first.hash);
   assert.ok(first.operations > 10);
-  // CI sets this to another Node version.
+  // `.ci/with node-NN` sets this to the machine's own Node.
   for (const node of [process.execPath, process.env['KONTIKI_OTHER_NODE'] ?? '']) {
     if (node !== '') assert.equal(hashAlone(node, 3), other.hash, node);
   }

@@ -85,7 +85,7 @@ class Connection {
     this.#reader = new FrameReader(options.settings.maxRequestBytes);
     this.#activeMs = options.runtime.clock.nowMs();
     this.#idleTimer = this.#watch(options.settings.idleTimeoutMs);
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       if (this.#isFinishing) return;
       this.#reader.push(chunk);
       this.#advance();

@@ -11,7 +11,7 @@ const SWITCHES = JSON.stringify(join(HOME, 'test/mutants/switches.ts'));
 const TEST_TIMEOUT_MS = 600_000;
 
 export const BUNDLING = {
-  ...{ bundle: true, format: 'esm', platform: 'node', target: 'es2022' },
+  ...{ bundle: true, format: 'esm', platform: 'node', target: 'es2025' },
   ...{ packages: 'external', tsconfigRaw: {} },
 } as const;
 

@@ -11,24 +11,13 @@ import type { Order, Report } from './seed-process.js';
 const ENDLESS_MS = getPriority() > 0 ? 3_600_000 : 600_000;
 const PROGRAM = fileURLToPath(new URL('./seed-process.js', import.meta.url));
 
-/** As in the library's simulator: less inlining shortens the warm-up of Node 20. */
-const FOR_MUCH_CODE =
-  Number.parseInt(process.versions.v8, 10) > 11
-    ? []
-    : ['--always-sparkplug', '--max-inlined-bytecode-size-cumulative=300'];
-
 /** A process that runs one scenario after the other. */
 export class Worker {
   readonly #child: ChildProcess;
 
   constructor() {
     // Errors are frequent in a run, and their stack traces cost much. A replay shows them.
-    const execArgv = [
-      ...process.execArgv,
-      '--stack-trace-limit=0',
-      '--max-semi-space-size=64',
-      ...FOR_MUCH_CODE,
-    ];
+    const execArgv = [...process.execArgv, '--stack-trace-limit=0', '--max-semi-space-size=64'];
     this.#child = fork(PROGRAM, { execArgv, serialization: 'advanced' });
   }
 

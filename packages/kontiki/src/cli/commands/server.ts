@@ -6,7 +6,6 @@ import type { RaftProperties } from '../../config/raft-properties.js';
 import { createGroup, type RaftGroup } from '../../protocol/group.js';
 import type { RaftGroupId } from '../../protocol/ids.js';
 import { createDeferred } from '../../runtime/deferred.js';
-import { optimizeEarly } from '../../runtime/early-optimizer.js';
 import { keepHeapHeadroom } from '../../runtime/heap-headroom.js';
 import { fileThreadWarning } from '../../runtime/vfs/file-threads.js';
 import { boundYoungGeneration } from '../../runtime/young-generation.js';
@@ -137,7 +136,6 @@ async function runServer(options: ServerCommandOptions, io: ConsoleIo): Promise<
     });
     if (server.isStarted) {
       releases.push(keepHeapHeadroom());
-      optimizeEarly();
       io.out.write(readyLine(server));
     }
     await stopped.promise;

@@ -213,12 +213,3 @@ describe('connections that are handed over', { skip: !WAYS.handOver && 'not on t
     await Promise.all(closed);
   });
 });
-
-it('threads share a port from Node 22.12 on, on systems that can', () => {
-  const versions = ['20.19.0', '22.11.9', '22.12.0', '23.0.9', '23.1.0', '24.0.0'];
-  assert.deepEqual(
-    versions.map((version) => canSharePorts(version, 'linux')),
-    [false, false, true, false, true, true],
-  );
-  assert.equal(canSharePorts('24.0.0', 'darwin'), false);
-});

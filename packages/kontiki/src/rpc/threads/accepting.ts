@@ -40,7 +40,7 @@ export async function copySocketHandle(
   return await copyIdleSocket(descriptor, port, backlog);
 }
 
-/** Whether a socket can be posted to another thread, as on Node 24.24. Windows is not relied on. */
+/** Whether a socket can be posted to another thread: from Node 26.6 on, and not on Windows. */
 export function canHandOver(): boolean {
   const isTransfer = ({ description }: symbol) => description === 'messaging_transfer_symbol';
   const isKnown = Object.getOwnPropertySymbols(Socket.prototype).some(isTransfer);
@@ -50,17 +50,9 @@ export function canHandOver(): boolean {
 /** Systems where several sockets of one port share its connections. */
 const PLATFORMS: readonly string[] = ['linux', 'freebsd', 'sunos', 'aix'];
 
-/**
- * Whether threads can listen on one port, each with a socket of its own (`reusePort`): from Node
- * 22.12 on, and not in 23.0.
- */
-export function canSharePorts(
-  version: string = process.versions.node,
-  platform: string = process.platform,
-): boolean {
-  const [major = 0, minor = 0] = version.split('.').map(Number);
-  const isKnown = major > 23 || (major === 23 && minor >= 1) || (major === 22 && minor >= 12);
-  return isKnown && PLATFORMS.includes(platform);
+/** Whether threads can listen on one port, each with a socket of its own (`reusePort`). */
+export function canSharePorts(): boolean {
+  return PLATFORMS.includes(process.platform);
 }
 
 /**

@@ -53,7 +53,7 @@ export class BoundedPort implements BatchPort {
     this.#limitBytes = Math.min(this.#limitBytes, byteCount, MAX_LIMIT_BYTES);
   }
 
-  postMessage(batch: Batch<unknown>, transfer: readonly ArrayBuffer[]): void {
+  postMessage(batch: Batch<unknown>, transfer: ArrayBuffer[]): void {
     this.#posted = (this.#posted + sizeOf(batch)) | 0;
     this.#port.postMessage(batch, transfer);
     for (;;) {

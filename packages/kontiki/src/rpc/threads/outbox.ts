@@ -5,7 +5,7 @@ import type { Batch } from './protocol.js';
 
 /** Where batches go: a worker, or the port to the main thread. */
 export interface BatchPort {
-  postMessage(batch: Batch<unknown>, transfer: readonly ArrayBuffer[]): void;
+  postMessage(batch: Batch<unknown>, transfer: ArrayBuffer[]): void;
 }
 
 /**

@@ -215,7 +215,7 @@ export class ThreadLink implements Guarded {
   handOver(server: number, socket: Socket, address: string): void {
     this.outbox.flush();
     const batch: Batch<ToThreadRecord> = [[[ToThread.ADOPT, server, socket, address]], []];
-    // The types are those of Node 20.
+    // Node's types do not list a socket among what can be transferred.
     this.#worker.postMessage(batch, [socket as unknown as Transferable]);
   }
 

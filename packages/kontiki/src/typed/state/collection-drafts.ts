@@ -173,8 +173,8 @@ class SetView extends Host {
 
 /**
  * A view is a real collection that has the methods of its class as own, hidden properties. Only
- * then does `util.isDeepStrictEqual` compare it by its entries. Methods that only some versions of
- * Node have, such as `union`, throw on all of them. Returns the function that adds the methods.
+ * then does `util.isDeepStrictEqual` compare it by its entries. Newer methods, such as `union`,
+ * throw, as they do on members of older releases. Returns the function that adds the methods.
  */
 function installer(methods: object, real: object): <T extends object>(view: T) => T {
   const keys = new Set([...Object.getOwnPropertyNames(real), ...Reflect.ownKeys(methods)]);

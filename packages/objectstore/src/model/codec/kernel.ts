@@ -50,7 +50,7 @@ function load(): Kernel {
 
 function instantiate(): { readonly exports: Exports } {
   try {
-    // Relaxed SIMD is faster, but Node 20 does not have it.
+    // Relaxed SIMD is faster, but not every runtime has it.
     const relaxed = Buffer.from(RELAXED_MODULE_BASE64, 'base64');
     const bytes = WebAssembly.validate(relaxed) ? relaxed : Buffer.from(MODULE_BASE64, 'base64');
     return new WebAssembly.Instance(new WebAssembly.Module(bytes));

@@ -14,7 +14,7 @@ import {
 import { installedRelease } from '../../common/release.js';
 import { END, type ThreadEvents, type ThreadHandle, type ThreadPlatform } from './platform.js';
 
-/** Node 24 would let it grow to 192 MB in each thread, and be no faster. */
+/** V8 would let it grow to 192 MB in each thread, and be no faster. */
 const YOUNG_GENERATION_MB = 24;
 /** A thread loads its code when it starts, and the package may have been replaced by then. */
 const RUNNING_RELEASE = installedRelease();

@@ -76,7 +76,7 @@ function poolOf(
   const platform = environment.platform.threads?.();
   if (platform === undefined) {
     const why = 'this version of Node cannot bring a connection to another thread here';
-    logger.log('warn', `s3.threads has no effect, because ${why}. Use Node 24.24 or newer`);
+    logger.log('warn', `s3.threads has no effect, because ${why}. Use Node 26.6 or newer`);
     return undefined;
   }
   const { fileThreads } = environment.platform.fileSystem;

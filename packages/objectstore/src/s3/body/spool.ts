@@ -3,7 +3,7 @@
  * only this process has, since its bytes may belong to encrypted objects. Nothing in it outlives a
  * request.
  */
-import { type Cipher, createCipheriv } from 'node:crypto';
+import { type Cipheriv, createCipheriv } from 'node:crypto';
 import type { VirtualFile, VirtualFileSystem } from 'kontiki';
 import { crc32c } from '../../model/crc.js';
 import { messageOf, StoreError } from '../../model/errors.js';
@@ -37,7 +37,7 @@ export class Spool {
   readonly #allSlots: SharedCount;
   readonly #key: Uint8Array;
   /** Its key stream goes on from slot to slot, in the order of their serial numbers. */
-  readonly #cipher: Cipher;
+  readonly #cipher: Cipheriv;
   readonly #free: number[] = [];
   #file: Promise<VirtualFile> | undefined;
   #closing: Promise<unknown> = Promise.resolve();
@@ -124,7 +124,7 @@ export class Spool {
     await this.#closing;
   }
 
-  #cipherAt(serial: number): Cipher {
+  #cipherAt(serial: number): Cipheriv {
     const counter = Buffer.alloc(AES_BLOCK_BYTES);
     counter.writeBigUInt64BE(BigInt(serial) * BigInt(SLOT_BYTES / AES_BLOCK_BYTES), 8);
     return createCipheriv('aes-256-ctr', this.#key, counter);

@@ -113,10 +113,11 @@ export class S3Connection {
   /** Repeats a request that has failed in a way that may pass. Resolves to any other reply. */
   async send(request: S3Request): Promise<S3Reply> {
     const { body = Buffer.alloc(0), signal } = request;
+    // This hash is computed off the main thread.
+    const sha256 = await subtle.digest('SHA-256', body as Buffer<ArrayBuffer>);
     const headers = {
       ...request.headers,
-      // This hash is computed off the main thread.
-      'x-amz-content-sha256': Buffer.from(await subtle.digest('SHA-256', body)).toString('hex'),
+      'x-amz-content-sha256': Buffer.from(sha256).toString('hex'),
       ...(request.needsMd5 && { 'content-md5': await md5Of(body) }),
     };
     for (let attempt = 1; ; attempt++) {

@@ -56,7 +56,7 @@ export class MutatedCopy {
     for (const path of paths.filter((one) => /(?<!\.test|\.test-support)\.ts$/.test(one))) {
       if (!prefixes.some((prefix) => path.startsWith(prefix))) continue;
       const text = withMutants(path, readSource(path), (title) => this.titles.push(title) - 1);
-      const { code } = transformSync(text, { loader: 'ts', target: 'es2022' });
+      const { code } = transformSync(text, { loader: 'ts', target: 'es2025' });
       const module = `import * as $probe from ${PROBE};\n${code}`;
       fs.writeFileSync(join(this.#folder, 'dist', compiled(path)), module);
     }

@@ -1,5 +1,5 @@
 /**
- * Before Node 24.24, each thread gets its copy of a listening socket through a child process. While
+ * Before Node 26.6, each thread gets its copy of a listening socket through a child process. While
  * Linux forks that child, it copies the page tables, and all threads of this process stand still.
  */
 import { toError } from '../../../common/errors.js';
