@@ -25,6 +25,8 @@ export const BASE_IMAGE = `localhost/node-stand-in:${version.digest('hex').slice
 function installDebian(root) {
   const excluded = ['doc', 'info', 'locale', 'man'];
   const options = excluded.map((name) => `--dpkgopt=path-exclude=/usr/share/${name}/*`);
+  // Node links to this library.
+  options.push('--include=libatomic1');
   show('mmdebstrap', '--quiet', '--variant=minbase', '--mode=root', ...options, 'bookworm', root);
   show('chroot', root, 'groupadd', '--gid=1000', 'node');
   const user = ['--uid=1000', '--gid=node', '--shell=/bin/bash', '--create-home', 'node'];
