@@ -1,4 +1,4 @@
-import { create, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
+import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import type { RaftClient } from '../client/index.js';
 import type { Runtime, Timer } from '../common/runtime.js';
 import { RaftIOException, StateMachineException } from '../protocol/exceptions.js';
@@ -15,7 +15,6 @@ import {
   QueryResultSchema,
   QuerySchema,
 } from './store/gen/store_pb.js';
-import { readMessage } from './store/read-message.js';
 import type { StoreCallOptions } from './store-client.js';
 
 export type StoreQuery = MessageInitShape<typeof QuerySchema>['query'];
@@ -86,7 +85,7 @@ export class StoreChannel {
         ? () => this.#client.io().sendReadOnly(message, own)
         : () => this.#client.async().sendReadOnlyUnordered(message, own);
     const reply = await retried(this.#runtime, send, own.signal);
-    return readMessage(QueryResultSchema, this.#present(reply.message));
+    return fromBinary(QueryResultSchema, this.#present(reply.message));
   }
 
   async #writeBy(
@@ -102,7 +101,7 @@ export class StoreChannel {
         signal,
       );
       this.#leaderId = reply.serverId;
-      return readMessage(CommandResultSchema, this.#present(reply.message));
+      return fromBinary(CommandResultSchema, this.#present(reply.message));
     } catch (error) {
       const isFull =
         error instanceof StateMachineException && error.causeClass === 'StoreFullError';

@@ -1,4 +1,4 @@
-import { create, type MessageInitShape } from '@bufbuild/protobuf';
+import { create, fromBinary, type MessageInitShape } from '@bufbuild/protobuf';
 import { sizeDelimitedEncode } from '@bufbuild/protobuf/wire';
 import { KontikiError } from '../../common/errors.js';
 import type { Timers } from '../../common/runtime.js';
@@ -12,7 +12,6 @@ import {
 } from './gen/store_pb.js';
 import { afterLength, decodeItemRecord, encodeItemRecord, readLength } from './item-records.js';
 import { LeaseClock } from './lease-clock.js';
-import { readMessage } from './read-message.js';
 import { emptyStore, StoreState } from './store-state.js';
 
 const FORMAT_VERSION = 1;
@@ -142,7 +141,7 @@ class Loader {
     const record = bytes.subarray(start, start + length);
     const item = this.#head === undefined ? undefined : decodeItemRecord(record);
     if (item !== undefined) this.#addItem(item);
-    else this.#add(readMessage(SnapshotRecordSchema, new Uint8Array(record)).record);
+    else this.#add(fromBinary(SnapshotRecordSchema, new Uint8Array(record)).record);
     return start + length - position;
   }
 

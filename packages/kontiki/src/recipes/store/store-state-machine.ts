@@ -1,5 +1,5 @@
 import { constants } from 'node:buffer';
-import { create, toBinary } from '@bufbuild/protobuf';
+import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { InvalidArgumentError, messageOf, toError } from '../../common/errors.js';
 import type { StateMachineBody } from '../../proto/wire/types.js';
 import { IllegalArgumentException, StateMachineException } from '../../protocol/exceptions.js';
@@ -37,7 +37,6 @@ import { memoryLimits } from './memory-limits.js';
 import { MessageWaiters } from './message-waiters.js';
 import { isOfNewerVersion, StoreVersionError } from './newer-version.js';
 import { footprintOf, type Growth, Quota } from './quota.js';
-import { readMessage } from './read-message.js';
 import { ReplySize } from './reply-size.js';
 import { contentOf, snapshotOf, stateInSteps, stateOf } from './snapshot.js';
 import { StoreState } from './store-state.js';
@@ -56,7 +55,7 @@ function refusal(reason: string): StateMachineException {
 
 function parseQuery(message: Uint8Array): Query {
   try {
-    return readMessage(QuerySchema, message);
+    return fromBinary(QuerySchema, message);
   } catch (error) {
     throw refusal(`the query can't be read: ${messageOf(error)}`);
   }
@@ -64,7 +63,7 @@ function parseQuery(message: Uint8Array): Query {
 
 function parseCommand(message: Uint8Array): Command {
   try {
-    return readMessage(CommandSchema, message);
+    return fromBinary(CommandSchema, message);
   } catch (error) {
     throw new IllegalArgumentException(`the command can't be read: ${messageOf(error)}`);
   }
@@ -276,7 +275,7 @@ export class StoreStateMachine extends BaseStateMachine {
   /** An unreadable entry was written by a different state machine; every server rejects it. */
   #commandOf(logData: Uint8Array): Command {
     try {
-      return readMessage(CommandSchema, logData);
+      return fromBinary(CommandSchema, logData);
     } catch (error) {
       throw new StateMachineException(undefined, 'IllegalArgumentException', messageOf(error));
     }

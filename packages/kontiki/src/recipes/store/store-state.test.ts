@@ -5,7 +5,6 @@ import { encodeTransaction, type StoreTransaction } from '../transaction.js';
 import { problemOf } from './check-command.js';
 import { type Command, CommandSchema, Problem, RangeSchema } from './gen/store_pb.js';
 import { MAX_STEP_MS } from './lease-clock.js';
-import { readMessage } from './read-message.js';
 import { StoreSnapshotError, snapshotOf, stateOf } from './snapshot.js';
 import { StoreState } from './store-state.js';
 
@@ -185,7 +184,7 @@ test('keys are preserved, including those that begin with a byte order mark', ()
   for (const put of keys) {
     const value = encodeTransaction({ do: [{ put, value: put }, { list: put }] });
     const command = create(CommandSchema, { command: { case: 'transaction', value } });
-    const entry = readMessage(CommandSchema, toBinary(CommandSchema, command));
+    const entry = fromBinary(CommandSchema, toBinary(CommandSchema, command));
     log.apply(entry.command);
   }
   const restored = stateOf(Buffer.concat([...snapshotOf(log.state)]));
@@ -195,11 +194,6 @@ test('keys are preserved, including those that begin with a byte order mark', ()
       keys,
     );
   }
-  // Other decoding in this process is unaffected.
-  assert.equal(
-    fromBinary(RangeSchema, toBinary(RangeSchema, create(RangeSchema, { key: '\ufeffa' }))).key,
-    'a',
-  );
 });
 
 test('an item does not retain the buffer of its message', () => {
