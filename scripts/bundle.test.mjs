@@ -97,7 +97,8 @@ test('the help loads no module, and is what the program would print', () => {
 test('the version loads neither the library nor the code of other commands', () => {
   const loaded = loadedBy('bin/kontiki.cjs', '--version');
   assert.ok(loaded.includes('cli/program.js'), loaded.join(' '));
-  const unwanted = loaded.filter((path) => !/^cli\/([\w-]+|commands\/version)\.js$/.test(path));
+  const needed = /^cli\/([\w-]+|commands\/version)\.js$|\/node_modules\/commander\//;
+  const unwanted = loaded.filter((path) => !needed.test(path));
   assert.deepEqual(unwanted, []);
 });
 

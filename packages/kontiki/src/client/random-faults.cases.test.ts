@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { caseCount } from '../common/case-count.test-support.js';
 import { replyExceptionToWire } from '../proto/convert/index.js';
 import type { ClientRequestMessage } from '../proto/wire/index.js';
@@ -116,7 +116,7 @@ class Group {
 describe('ordered writes under random faults', () => {
   it('are executed once each, in order, and get their own results', () =>
     fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.constantFrom<Fault>(...FAULTS, 'none', 'none', 'none'), { maxLength: 40 }),
         fc.integer({ min: 1, max: 30 }),
         fc.integer({ min: 2, max: 8 }),

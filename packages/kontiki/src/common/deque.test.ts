@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Deque } from './deque.js';
 
 describe('Deque', () => {
-  it('behaves like an array', () => {
+  it('behaves like an array', async () => {
     const operation = fc.oneof(
       fc.record({ kind: fc.constant('push' as const), value: fc.nat() }),
       fc.record({ kind: fc.constant('shift' as const) }),
       fc.record({ kind: fc.constant('takeFrom' as const), at: fc.nat(60) }),
       fc.record({ kind: fc.constant('remove' as const), at: fc.nat(60) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 200 }), (operations) => {
         const deque = new Deque<number>();
         const model: number[] = [];

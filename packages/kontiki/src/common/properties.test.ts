@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { InvalidArgumentError } from './errors.js';
 import { formatPropertiesEntry, parseProperties } from './properties.js';
 
@@ -108,8 +108,8 @@ test('writes other characters raw', () => {
   assert.equal(formatPropertiesEntry('votedFor', 'né'), 'votedFor=né');
 });
 
-test('reads back every entry that it writes', () => {
-  fc.assert(
+test('reads back every entry that it writes', async () => {
+  await fc.assert(
     fc.property(fc.string({ minLength: 1 }), fc.string(), (key, value) => {
       assert.deepEqual(entries(`${formatPropertiesEntry(key, value)}\n`), [[key, value]]);
     }),

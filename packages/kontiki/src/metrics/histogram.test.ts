@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BUCKET_COUNT, bucketIndex, bucketLowerBound, bucketMiddle } from './buckets.js';
 import { Histogram } from './histogram.js';
 import { Timer } from './timer.js';
@@ -12,8 +12,8 @@ test('puts each lower bound in its own bucket, and one less in the bucket before
   }
 });
 
-test('represents a value to within 1/32', () => {
-  fc.assert(
+test('represents a value to within 1/32', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 0xffff_ffff }), (value) => {
       assert.ok(Math.abs(bucketMiddle(bucketIndex(value)) - value) <= value / 32);
     }),

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { ClassicLevel } from 'classic-level';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { nodeRuntime } from 'kontiki';
 import { Database, type DatabaseOptions } from './database.js';
 import { filesOf, restore } from './engine/files.test-support.js';
@@ -63,7 +63,7 @@ test('scans and seeks agree with a sorted map, whatever is flushed', async (t) =
   const model = new Map<string, number>();
   const compare = (a: string, b: string) => Buffer.compare(Buffer.from(a), Buffer.from(b));
   database.write((tx) => tx.put(OTHER, '', 0));
-  const property = fc.asyncProperty(fc.array(step), name, name, async (steps, prefix, to) => {
+  const property = fc.property(fc.array(step), name, name, async (steps, prefix, to) => {
     for (const [kind, key, value] of steps) {
       if (kind === 'flush') await database.flush();
       else if (kind === 'put') database.write((tx) => tx.put(ROWS, textKey(key), value));

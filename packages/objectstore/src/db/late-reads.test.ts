@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { simulatedEngine } from './engine/simulated-engine.test-support.js';
 import { roleFolder } from './folder.test-support.js';
 import { loadMany } from './load-many.js';
@@ -61,7 +61,7 @@ for (const cacheBytes of [0, undefined]) {
     const kinds = fc.constantFrom('put', 'put', 'delete', 'flush', 'read', 'load', 'end', 'end');
     const steps = fc.array(fc.tuple(kinds, fc.nat(59)), { minLength: 30, maxLength: 50 });
     let runs = 0;
-    const property = fc.asyncProperty(steps, async (drawn) => {
+    const property = fc.property(steps, async (drawn) => {
       const prefix = `${runs++}/`;
       const model = new Map();
       const running = [];

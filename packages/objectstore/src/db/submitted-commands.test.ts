@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SubmittedCommands } from './submitted-commands.js';
 
-test('the member that submits a command applies what the other members decode', () => {
+test('the member that submits a command applies what the other members decode', async () => {
   const text = fc.string({ unit: 'binary' });
   const prepared = fc.constantFrom(undefined, { id: 1, absent: undefined });
   const value = fc.jsonValue({ stringUnit: 'binary' });
-  fc.assert(
+  await fc.assert(
     fc.property(value, text, prepared, fc.boolean(), (given, requestId, prepared, hasText) => {
       const argsText = JSON.stringify({ given, half: '\ud800' });
       const args = JSON.parse(argsText);

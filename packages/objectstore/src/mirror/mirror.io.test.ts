@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import { SeededRandom } from 'kontiki/testing';
 import {
   allRows,
   sorted,
@@ -31,16 +31,6 @@ const engine = {
 testReads('mirror', engine);
 testSnapshots('mirror', engine);
 
-function seeded() {
-  let seed = 1;
-  const draw = (arbitrary) =>
-    fc.sample(arbitrary, { seed: Math.imul(seed++, 0x9e3779b1), numRuns: 1, unbiased: true })[0];
-  return {
-    below: (end) => draw(fc.nat(end - 1)),
-    shuffle: (items) => draw(fc.shuffledSubarray(items, { minLength: items.length })),
-  };
-}
-
 /** Makes one change to a folder and to its model, in which each file is open. */
 async function changeFile(fs, folder, model, random) {
   const [name, other] = random.shuffle([...'abcd']);
@@ -69,7 +59,7 @@ test('each copy agrees with a plain model while drives fail at any step, and ret
   using folder = temporaryFolder();
   await using bed = await databaseIn(folder.path);
   const { fileSystem: fs, root, copies, places } = bed.mirror;
-  const [random, files, records] = [seeded(), new Map(), new Map()];
+  const [random, files, records] = [new SeededRandom(1), new Map(), new Map()];
   await fs.mkdir(`${root}/s3`, { recursive: false });
   let copied = 0;
   for (let round = 0; round < 12; round++) {

@@ -1,7 +1,7 @@
 /** After any operations, each block is used by keys and parts or handed to the SCM, never both. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { BlockRef } from '../model/blocks.js';
 import { isStoreError } from '../model/errors.js';
 import type { BlockLease, UploadRef, WrittenData } from '../rpc/api/om-api.js';
@@ -164,7 +164,7 @@ async function deleteEverything(world: World): Promise<void> {
 
 test('every block is used or deleted, never both, and deleting all leaves no row', async () => {
   const choices = fc.array(fc.noBias(fc.nat(5039)), { maxLength: 900, size: 'max' });
-  const property = fc.asyncProperty(choices, async (script) => {
+  const property = fc.property(choices, async (script) => {
     await using om = await stillOm({ maintenanceStepRows: 20, deletionGraceMs: 100_000 });
     const buckets = [await newBucket(om), await newBucket(om), await newBucket(om, 'directories')];
     let position = 0;

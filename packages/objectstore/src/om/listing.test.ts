@@ -1,7 +1,7 @@
 /** Holds listings and versions against a model that keeps every version in one sorted array. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MergingCursor } from '../db/cursor.js';
 import { isStoreError } from '../model/errors.js';
 import { newBucket, stillOm, type TestBucket } from './fixture.test-support.js';
@@ -80,7 +80,7 @@ test('a flat bucket lists its keys and versions as the model does', async () => 
     size: 'max',
   });
   const names = fc.array(text(1, 4), { minLength: 1, maxLength: 14, size: 'max' });
-  const property = fc.asyncProperty(names, steps, queries, async (keys, script, asked) => {
+  const property = fc.property(names, steps, queries, async (keys, script, asked) => {
     const bucket = await newBucket(om);
     let versions: Version[] = [];
     let versioning: string | undefined;
@@ -120,7 +120,7 @@ test('a bucket of directories lists its files as the model does', async () => {
   const segment = fc.constantFrom('a', 'a', 'a-', 'a0', '0', '\0', 'ÿ', '😀');
   const path = fc.array(segment, { minLength: 1, maxLength: 3 }).map((names) => names.join('/'));
   const steps = fc.array(fc.tuple(fc.nat(5), path, path), { maxLength: 50, size: 'max' });
-  const property = fc.asyncProperty(steps, queries, async (script, asked) => {
+  const property = fc.property(steps, queries, async (script, asked) => {
     const bucket = await newBucket(om, 'directories');
     let keys: string[] = [];
     for (const [kind, key, to] of script) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MalformedMessageError } from '../../proto/wire/errors.js';
 import { crc32c } from '../../storage/crc32c.js';
 import { FileStoreRequestProtoSchema } from './gen/filestore_pb.js';
@@ -50,8 +50,8 @@ const WRITES = fc.record({
   sync: fc.boolean(),
 });
 
-test('writes requests as the generated code does, and reads them back', () => {
-  fc.assert(
+test('writes requests as the generated code does, and reads them back', async () => {
+  await fc.assert(
     fc.property(WRITES, ({ path, close, offset, data, sync }) => {
       const bytes = encodeWrite(path, offset, data, { close, sync });
       const length = data.length;

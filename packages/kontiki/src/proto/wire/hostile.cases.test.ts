@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { caseCount } from '../../common/case-count.test-support.js';
 import { NumberOutOfRangeException } from '../../protocol/exceptions.js';
 import { ARBITRARY } from '../arbitrary.test-support.js';
@@ -46,9 +46,9 @@ describe('Corrupt and hostile messages', () => {
       assert.throws(() => hot.decode(bytes.slice(0, 12)), MalformedMessageError);
     });
 
-    it(`changed at random raise typed errors only: ${hot.type}`, () => {
+    it(`changed at random raise typed errors only: ${hot.type}`, async () => {
       const change = fc.tuple(fc.nat(), fc.nat({ max: 255 }));
-      fc.assert(
+      await fc.assert(
         fc.property(
           ARBITRARY[hot.type] as fc.Arbitrary<Uint8Array>,
           fc.array(change, { minLength: 1, maxLength: 4 }),
@@ -63,8 +63,8 @@ describe('Corrupt and hostile messages', () => {
       );
     });
 
-    it(`that are noise raise typed errors only: ${hot.type}`, () => {
-      fc.assert(
+    it(`that are noise raise typed errors only: ${hot.type}`, async () => {
+      await fc.assert(
         fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
           decodesOrRefuses(hot.decode, bytes);
           decodesOrRefuses(parseWireEntry, bytes);

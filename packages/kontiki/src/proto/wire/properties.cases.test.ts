@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { type DescMessage, equals, fromBinary } from '@bufbuild/protobuf';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { caseCount } from '../../common/case-count.test-support.js';
 import { ARBITRARY, entryBytes } from '../arbitrary.test-support.js';
 import { LogEntryProtoSchema } from '../gen/ratis/common/log_pb.js';
@@ -46,8 +46,8 @@ function known(schema: DescMessage, bytes: Uint8Array) {
 
 describe('The hand codec on random messages', () => {
   for (const hot of HOT_MESSAGES) {
-    it(`reads and writes ${hot.type} as the generated code does`, () => {
-      fc.assert(
+    it(`reads and writes ${hot.type} as the generated code does`, async () => {
+      await fc.assert(
         fc.property(arbitraryOf(hot), (bytes) => {
           assert.deepEqual(hot.decode(bytes), hot.flatten(bytes));
           assert.equal(toHex(hot.recode(bytes)), toHex(bytes));
@@ -56,8 +56,8 @@ describe('The hand codec on random messages', () => {
       );
     });
 
-    it(`reads ${hot.type} in any order, with repeated, split, unpacked and unknown fields`, () => {
-      fc.assert(
+    it(`reads ${hot.type} with shuffled, repeated, split, unpacked, unknown fields`, async () => {
+      await fc.assert(
         fc.property(arbitraryOf(hot), seed, (bytes, start) => {
           const mangled = mangle(hot.schema, bytes, chances(start), true);
           const recoded = hot.recode(mangled);
@@ -76,8 +76,8 @@ describe('The hand codec on random messages', () => {
 });
 
 describe('Log entries in unusual forms', () => {
-  it('become canonical', () => {
-    fc.assert(
+  it('become canonical', async () => {
+    await fc.assert(
       fc.property(entryBytes, seed, (bytes, start) => {
         const mangled = mangle(LogEntryProtoSchema, bytes, chances(start), false);
         assert.equal(toHex(fullForm(parseWireEntry(mangled))), toHex(bytes));
@@ -86,8 +86,8 @@ describe('Log entries in unusual forms', () => {
     );
   });
 
-  it('keep their unknown fields', () => {
-    fc.assert(
+  it('keep their unknown fields', async () => {
+    await fc.assert(
       fc.property(entryBytes, seed, (bytes, start) => {
         const unknown = Uint8Array.from([...bytes, 0xa0, 0x06, 0x05, 0xaa, 0x06, 0x01, 0x09]);
         const mangled = mangle(LogEntryProtoSchema, unknown, chances(start), false);
@@ -97,8 +97,8 @@ describe('Log entries in unusual forms', () => {
     );
   });
 
-  it('are not changed by a second canonicalization', () => {
-    fc.assert(
+  it('are not changed by a second canonicalization', async () => {
+    await fc.assert(
       fc.property(entryBytes, seed, (bytes, start) => {
         const mangled = mangle(LogEntryProtoSchema, bytes, chances(start), true);
         const once = fullForm(parseWireEntry(mangled));

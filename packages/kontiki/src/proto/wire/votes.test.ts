@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createPeer } from '../../protocol/peer.js';
 import { index, uint64 } from '../arbitrary.test-support.js';
 import { NotLeaderExceptionProtoSchema } from '../gen/ratis/common/exceptions_pb.js';
@@ -45,8 +45,8 @@ function agrees<T extends DescMessage>(
   fields: fc.Arbitrary<object>,
   recode: (bytes: Uint8Array) => Uint8Array,
 ): void {
-  it(`reads and writes ${schema.name} as the generated code does`, () => {
-    fc.assert(
+  it(`reads and writes ${schema.name} as the generated code does`, async () => {
+    await fc.assert(
       fc.property(fields, fc.nat(), (init, seed) => {
         const bytes = toBinary(schema, create(schema, init as MessageInitShape<T>));
         assert.equal(toHex(recode(bytes)), toHex(bytes));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { FrameDecoder } from './frame-decoder.js';
 import { FrameWriter } from './frame-writer.js';
 
@@ -19,10 +19,10 @@ function makeWriter(sendBufferBytes = 1_000_000) {
 }
 
 describe('frame writer', () => {
-  it('yields the same messages however they are taken through one reused buffer', () => {
+  it('yields the same messages however they are taken through one reused buffer', async () => {
     const messages = fc.array(fc.array(fc.uint8Array({ maxLength: 5_000, size: 'max' })));
     const counts = fc.array(fc.integer({ min: 1, max: 9_000 }), { minLength: 1 });
-    fc.assert(
+    await fc.assert(
       fc.property(messages, counts, (sent, sizes) => {
         const { writer } = makeWriter();
         for (const parts of sent) writer.send(parts);

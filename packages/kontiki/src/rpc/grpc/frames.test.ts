@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { messageBytes } from '../message-bytes.js';
 import { StatusCode } from '../transport.js';
 import { FrameDecoder } from './frame-decoder.js';
@@ -81,8 +81,8 @@ describe('frame decoder', () => {
     }
   });
 
-  it('returns the same messages however the bytes are split', () => {
-    fc.assert(
+  it('returns the same messages however the bytes are split', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 3_000 }), { maxLength: 8 }),
         fc.array(fc.integer({ min: 1, max: 2_000 }), { minLength: 1, maxLength: 20 }),
@@ -128,13 +128,13 @@ describe('frame decoder', () => {
     assert.deepEqual(kept, sent);
   });
 
-  it('keeps apart the messages of streams that share a slab', () => {
+  it('keeps apart the messages of streams that share a slab', async () => {
     const sizes = fc.array(fc.integer({ min: 0, max: 1_100 }), { minLength: 30, maxLength: 60 });
     const streams = fc.array(fc.tuple(sizes, fc.integer({ min: 1, max: 5_000 })), {
       minLength: 1,
       maxLength: 4,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(streams, (all) => {
         const open = all.map(([lengths, chunkBytes], stream) => {
           const sent = lengths.map((length, i) => new Uint8Array(length).fill(64 * stream + i));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { InvalidArgumentError } from '../../common/errors.js';
 import { certificateNames } from '../tls/peer.js';
 import { StatusCode } from '../transport.js';
@@ -40,8 +40,8 @@ describe('grpc-timeout', () => {
 });
 
 describe('grpc-message', () => {
-  it('survives a round trip', () => {
-    fc.assert(
+  it('survives a round trip', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme', maxLength: 50 }), (text) => {
         const encoded = encodeMessage(text);
         assert.match(encoded, /^[\x20-\x7e]*$/);
@@ -62,8 +62,8 @@ describe('grpc-message', () => {
     assert.equal(decodeMessage('%ff'), '\ufffd');
   });
 
-  it('is truncated between characters', () => {
-    fc.assert(
+  it('is truncated between characters', async () => {
+    await fc.assert(
       fc.property(
         fc.string({ unit: 'grapheme', maxLength: 30 }),
         fc.integer({ min: 0, max: 60 }),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PacketReader, PacketWriter } from './packets.js';
 
 const SIZES = fc.array(
@@ -8,13 +8,13 @@ const SIZES = fc.array(
 );
 
 describe('packets between threads', () => {
-  it('return the joined messages, whatever the limits', () => {
+  it('return the joined messages, whatever the limits', async () => {
     const limits = fc.record({
       messageBytes: fc.integer({ min: 1, max: 200 }),
       packetBytes: fc.integer({ min: 1, max: 400 }),
       handOver: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(SIZES, limits, (sizes, packetLimits) => {
         const messages = sizes.map((size, i) => new Uint8Array(size).fill(i));
         const copies = messages.map((message) => message.slice());

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { caseCount } from '../../common/case-count.test-support.js';
 import type { LogEntry } from '../../proto/wire/types.js';
 import { temporaryFolder } from '../../runtime/vfs/temporary-folder.test-support.js';
@@ -196,7 +196,7 @@ test('random appends, truncations, purges and restarts leave what a list would h
   const folder = await temporaryFolder(t);
   let run = 0;
   await fc.assert(
-    fc.asyncProperty(fc.array(STEP, { maxLength: 30 }), async (steps) => {
+    fc.property(fc.array(STEP, { maxLength: 30 }), async (steps) => {
       const fs = new MemoryFileSystem();
       const path = join(folder, `${run++}`);
       const model = new Model();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { crc32c, crc32cByTable } from '../crc32c.js';
 import {
   parseSegmentName,
@@ -22,8 +22,8 @@ test('the checksum is CRC-32C, by table and natively, in one or more parts', () 
   assert.equal(crc32c(large, 4900, 5000, crc32c(large, 0, 4900)), crc32c(large));
 });
 
-test('length prefixes round-trip, up to 31 bits', () => {
-  fc.assert(
+test('length prefixes round-trip, up to 31 bits', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 0x7fff_ffff }), (value) => {
       const bytes = new Uint8Array(8);
       const sizeBytes = writeVarint(bytes, 0, value);
@@ -47,13 +47,13 @@ test('a record is the same whether it is copied or framed in place', () => {
   }
 });
 
-test('the size of an entry can be derived from the size of its record', () => {
+test('the size of an entry can be derived from the size of its record', async () => {
   const boundaries = [1, 7, 14, 21, 28, 31].map((bits) => 2 ** bits);
   const near = boundaries.flatMap((size) => [-6, -5, -4, -3, -2, -1].map((less) => size + less));
   for (const size of near.filter((size) => size >= 0)) {
     assert.equal(protoSize(recordSize(size)), size, `${size}`);
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 0x7fff_ffff }), (size) => {
       assert.equal(protoSize(recordSize(size)), size);
     }),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { EntryKind } from '../../proto/wire/types.js';
 import { Segment } from './segment.js';
 import { HEADER_BYTES, recordSize } from './segment-format.js';
@@ -29,7 +29,7 @@ test('offsets and sizes of entries are kept, with and without state machine data
   check(200);
 });
 
-test('records of any size keep their offsets, wherever the segment is truncated', () => {
+test('records of any size keep their offsets, wherever the segment is truncated', async () => {
   const sizes = fc.array(
     fc.oneof(
       { weight: 50, arbitrary: fc.integer({ min: 10, max: 255 }) },
@@ -53,7 +53,7 @@ test('records of any size keep their offsets, wherever the segment is truncated'
     segment.truncateFrom(7 + count);
     check(all.slice(0, count));
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test('a file may be larger than 4 GiB', () => {

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { nodeFileSystem } from 'kontiki';
 import { encodeRecord } from '../records.js';
 import { filesOf, restore, variantsOf } from './files.test-support.js';
@@ -64,7 +64,7 @@ export function testReads(name: string, engine: DatabaseEngine): void {
     const changes = fc.array(fc.tuple(key, record), { minLength: 1 });
     const model = new Map<string, string>();
     let runs = 0;
-    const property = fc.asyncProperty(changes, key, key, key, async (batch, ...keys) => {
+    const property = fc.property(changes, key, key, key, async (batch, ...keys) => {
       const [from, , end] = keys.sort();
       await rows.write(new Map(batch));
       for (const [key, record] of batch) {

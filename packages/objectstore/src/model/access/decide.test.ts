@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type AccessRequest, decideAccess } from './decide.js';
 import { isPublicPolicy, parsePolicy } from './policy.js';
 
@@ -41,7 +41,7 @@ const text = (list: Rule[] | undefined, hasPrincipal = false) =>
     })),
   );
 
-test('decisions are those of a simple model', () => {
+test('decisions are those of a simple model', async () => {
   const world = fc.record({
     action,
     key: fc.constantFrom('a/1', 'b/1'),
@@ -56,7 +56,7 @@ test('decisions are those of a simple model', () => {
     ignoresAcls: fc.boolean(),
     allowsAnonymousWrites: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(world, (w) => {
       const has = (list: Rule[] | undefined, isDeny: boolean, user: string | undefined | true) =>
         list?.some(

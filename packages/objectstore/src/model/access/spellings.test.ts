@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type AccessRequest, decideAccess } from './decide.js';
 import { matches, parsePattern } from './patterns.js';
 import { ARN, bucketPolicy, variable } from './policies.test-support.js';
@@ -77,10 +77,10 @@ test('a Deny holds for an implied action, and for the only version of an object'
 
 const SYNTAX = { hasWildcards: true, hasVariables: false };
 
-test('runs that are longer than a word of the matcher fit what their expressions fit', () => {
+test('runs that are longer than a word of the matcher fit what their expressions fit', async () => {
   const text = fc.string({ unit: fc.constantFrom(...'aaaaaaab'), minLength: 100, maxLength: 140 });
   const edits = fc.array(fc.tuple(fc.nat(90), fc.constantFrom(...'??ab*')), { maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(text, fc.nat(30), fc.nat(90), edits, (whole, start, length, changes) => {
       const run = [...whole.slice(start, start + length)];
       for (const [at, one] of changes) if (at < run.length) run[at] = one;

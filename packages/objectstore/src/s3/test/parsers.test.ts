@@ -1,7 +1,7 @@
 /** Random input for the gateway's parsers: each returns a right result, or throws an S3Error. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { nodeRuntime } from 'kontiki';
 import { readCredentials } from '../auth/index.js';
 import { checkPolicy } from '../auth/post-policy.js';
@@ -74,7 +74,7 @@ describe('aws-chunked', () => {
     return { data, trailers: [...decoder.end()] };
   }
 
-  it('returns the data however it is split, and refuses it without its last chunk', () => {
+  it('returns the data however it is split, and refuses it without its last chunk', async () => {
     const chunks = fc.array(from('\r\n', '0', 'a', ';', '\xff').filter((chunk) => chunk !== ''));
     const property = fc.property(chunks, cuts, fc.nat(), (data, sizes, length) => {
       const body = data.map((chunk) => `${chunk.length.toString(16)}\r\n${chunk}\r\n`).join('');
@@ -83,12 +83,12 @@ describe('aws-chunked', () => {
       const short = `${body}0\r`.slice(0, length % (body.length + 3));
       assert.throws(() => decode(split(short, sizes)), { code: 'IncompleteBody' });
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
   it('decides on a corrupted body the same way, however it is split', async () => {
     const bodies = mutated('3\r\nabc\r\na;chunk-signature=00\r\n0123456789\r\n0\r\na:b\r\n\r\n');
-    const property = fc.asyncProperty(bodies, cuts, async (body, sizes) => {
+    const property = fc.property(bodies, cuts, async (body, sizes) => {
       const whole = await attempt(() => decode(split(body, [1000])));
       assert.deepEqual(await attempt(() => decode(split(body, sizes))), whole);
     });
@@ -111,18 +111,12 @@ describe('forms', () => {
 
   it('returns the file however it is split, and refuses it without its end', async () => {
     const content = from('\r\n', '\r', '\r\n--edg', '-', 'a', '\r\n\r\n');
-    const property = fc.asyncProperty(
-      content,
-      content,
-      cuts,
-      fc.nat(),
-      async (key, file, sizes, at) => {
-        const body = formOf(key, file);
-        assert.deepEqual(await read(split(body, sizes)), [key, file]);
-        const short = body.slice(0, at % (body.length - 'e--\r\n'.length));
-        await assert.rejects(read(split(short, sizes)), S3Error);
-      },
-    );
+    const property = fc.property(content, content, cuts, fc.nat(), async (key, file, sizes, at) => {
+      const body = formOf(key, file);
+      assert.deepEqual(await read(split(body, sizes)), [key, file]);
+      const short = body.slice(0, at % (body.length - 'e--\r\n'.length));
+      await assert.rejects(read(split(short, sizes)), S3Error);
+    });
     await fc.assert(property, RUNS);
   });
 
@@ -131,7 +125,7 @@ describe('forms', () => {
   });
 
   it('reads or refuses a corrupted form', async () => {
-    const property = fc.asyncProperty(mutated(formOf('k', 'data')), cuts, async (body, sizes) => {
+    const property = fc.property(mutated(formOf('k', 'data')), cuts, async (body, sizes) => {
       await attempt(() => read(split(body, sizes)));
     });
     await fc.assert(property, RUNS);
@@ -153,7 +147,7 @@ describe('forms', () => {
       expiration: fc.constant('2999-01-01T00:00:00Z'),
       conditions: fc.array(condition, { maxLength: 2 }),
     });
-    const property = fc.asyncProperty(fc.oneof(document, fc.jsonValue()), async (policy) => {
+    const property = fc.property(fc.oneof(document, fc.jsonValue()), async (policy) => {
       const text = JSON.stringify(policy);
       const range = await attempt(() =>
         checkPolicy(Buffer.from(text).toString('base64'), new Map([['key', 'k']]), 0),
@@ -165,14 +159,14 @@ describe('forms', () => {
 });
 
 describe('request heads', () => {
-  it('returns every key and token as it was encoded', () => {
+  it('returns every key and token as it was encoded', async () => {
     const property = fc.property(anyText, (key) => {
       const path = `/bucket/${uriEncodePath(key)}`;
       assert.equal(parseRequest({ method: 'GET', url: path, rawHeaders: [] }, []).key, key);
       assert.equal(parseCopySource(`${path}?versionId=null`).key, key);
       assert.equal(decodeToken(encodeToken(key)), key);
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
   it('accepts no corrupted credentials', async () => {
@@ -197,7 +191,7 @@ describe('request heads', () => {
       url: '/b/k',
       rawHeaders: ['Authorization', value, 'x-amz-date', date, 'x-amz-content-sha256', 'a'],
     }));
-    const property = fc.asyncProperty(fc.oneof(byUrl, byHeader), async (message) => {
+    const property = fc.property(fc.oneof(byUrl, byHeader), async (message) => {
       const isVerified = await attempt(() => {
         const request = parseRequest({ method: 'PUT', ...message }, ['localhost']);
         const credentials = readCredentials(request);
@@ -211,7 +205,7 @@ describe('request heads', () => {
   });
 
   it('never selects a range outside the object', async () => {
-    const property = fc.asyncProperty(
+    const property = fc.property(
       from('-', '0', '7', '9'.repeat(20), ','),
       fc.nat(99),
       async (text, size) => {
@@ -242,7 +236,7 @@ describe('XML', () => {
       '0',
       '\u{1f600}',
     );
-    const property = fc.asyncProperty(text, async (value) => {
+    const property = fc.property(text, async (value) => {
       assert.equal(await parseXml(Buffer.from(leaf('a', value)), TEXT), value);
     });
     await fc.assert(property, RUNS);
@@ -250,7 +244,7 @@ describe('XML', () => {
 
   it('reads or refuses a corrupted document', async () => {
     const valid = '<?xml version="1.0"?><a xmlns="x"><b>1&amp;&#x41;<![CDATA[c]]></b><!--d--></a>';
-    const property = fc.asyncProperty(mutated(valid), async (text) => {
+    const property = fc.property(mutated(valid), async (text) => {
       const document = await attempt(() => parseXml(Buffer.from(text, 'latin1'), PARENT));
       assert.equal(typeof (document?.b ?? ''), 'string');
     });

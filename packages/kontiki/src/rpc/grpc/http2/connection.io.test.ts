@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { describe, it } from 'node:test';
 import { setImmediate as nextTick } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { nodeRuntime } from '../../../runtime/node-runtime.js';
 import { FrameWriter } from '../frame-writer.js';
 import { type RawFrame, RawFrameReader, rawFrame } from '../raw-peer.test-support.js';
@@ -126,7 +126,7 @@ describe('an HTTP/2 server', () => {
       rawFrame(DATA, Flag.END_STREAM, 1, zeros(0)),
     ]);
     return fc.assert(
-      fc.asyncProperty(fc.integer({ min: 1, max: bytes.length }), async (size) => {
+      fc.property(fc.integer({ min: 1, max: bytes.length }), async (size) => {
         const peer = new Peer(true);
         for (let at = 0; at < bytes.length; at += size)
           peer.socket.push(bytes.subarray(at, at + size));
@@ -291,7 +291,7 @@ describe('an HTTP/2 server', () => {
   it('survives arbitrary frames', () => {
     const frame = fc.tuple(fc.nat(10), fc.nat(63), fc.nat(3), fc.uint8Array({ maxLength: 12 }));
     return fc.assert(
-      fc.asyncProperty(fc.array(frame, { maxLength: 4 }), async (frames) => {
+      fc.property(fc.array(frame, { maxLength: 4 }), async (frames) => {
         const peer = new Peer(true);
         await peer.send(open(1), ...frames.map((parts) => rawFrame(...parts)));
         peer.socket.destroy();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ErrorCode, Http2Error } from './frames.js';
 import { encodeHeaders, HeaderDecoder } from './hpack.js';
 import { decodeHuffman } from './huffman.js';
@@ -49,10 +49,10 @@ test('evicts the oldest fields, and everything when the table shrinks', () => {
   assert.throws(() => decoder.decode(hex('20be')), /unknown index 62/);
 });
 
-test('decodes what it encodes, with pseudo-headers first', () => {
+test('decodes what it encodes, with pseudo-headers first', async () => {
   const names = fc.stringMatching(/^:?[a-z][a-z-]{0,200}$/);
   const values = fc.string({ maxLength: 20_000, size: 'medium' });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.dictionary(names, values), fc.boolean(), (headers, clearsTable) => {
       const decoded = decode(encodeHeaders(headers, clearsTable));
       assert.deepEqual(decoded, { ...headers });
@@ -77,8 +77,8 @@ test('refuses the stream of invalid or excessive headers', () => {
   assert.equal(decode(Buffer.concat([large, references])), ErrorCode.ENHANCE_YOUR_CALM);
 });
 
-test('arbitrary bytes are decoded or refused as a protocol error', () => {
-  fc.assert(
+test('arbitrary bytes are decoded or refused as a protocol error', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
       try {
         decode(Buffer.from(bytes));

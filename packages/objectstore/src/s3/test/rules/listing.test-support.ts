@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encode, texts } from '../http-client.test-support.js';
 import { type TestStore, versioning } from '../store.test-support.js';
 
@@ -142,7 +142,7 @@ export function describeListing(store: TestStore): void {
         '\u{1f600}',
       );
       const text = (maxLength: number, minLength = 0) => fc.string({ unit, minLength, maxLength });
-      const keys = [...new Set(fc.sample(text(5, 1), 60))];
+      const keys = [...new Set(await fc.sample(text(5, 1), 60))];
       const b = await bucketWith(...keys);
       const styles = [
         { query: 'list-type=2', start: 'start-after', next: 'continuation-token' },
@@ -156,7 +156,7 @@ export function describeListing(store: TestStore): void {
         text(3),
         fc.integer({ min: 1, max: 25 }),
       ] as const;
-      const property = fc.asyncProperty(...input, async (style, prefix, delimiter, after, size) => {
+      const property = fc.property(...input, async (style, prefix, delimiter, after, size) => {
         const query = `${style.query}&encoding-type=url&max-keys=${size}`;
         const target = `${b}?${query}&prefix=${encode(prefix)}&delimiter=${encode(delimiter)}`;
         const expected = modelOf(keys, prefix, delimiter, after);
