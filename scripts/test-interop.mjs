@@ -23,7 +23,7 @@ import { KeptResults } from './lib/kept-results.mjs';
 import suiteLines from './lib/suite-reporter.mjs';
 
 const PAGE = join(REPOSITORY, 'contributing', 'interop-results.md');
-/** What takes longer hangs. Node 20 counts this for a whole file, later versions for each test. */
+/** A test that takes longer hangs. */
 const TEST_TIMEOUT_MS = 2_400_000;
 /** More than there are processors: much of the time goes in waiting for leaders. */
 const CONCURRENCY = 3;

@@ -26,7 +26,7 @@ import { passedList } from './lib/passed-list.mjs';
 import { planJobs, runJobs } from './lib/test-jobs.mjs';
 import { isLong, isSlow, isUnit, testFiles } from './lib/test-suites.mjs';
 
-/** What takes longer hangs. Node 20 counts this for a whole file, later versions for each test. */
+/** A test that takes longer hangs. */
 const TEST_TIMEOUT_MS = 900_000;
 const MOST_FILES_AT_ONCE = 6;
 /** Source maps slow down the start of each process, and each stack trace. */

@@ -66,9 +66,7 @@ export interface ProcessTime {
   readonly helperSeconds: number;
 }
 
-/**
- * They have no names on Node 20, but are the first that it starts: a scheduler and four workers.
- */
+/** V8's threads are the first that Node starts: a scheduler and four workers. */
 const V8_THREADS = 5;
 
 /** Linux lists threads in the order of their starts, which `readdirSync` would not keep. */
