@@ -137,6 +137,13 @@ export class KnownMembers {
     if (JSON.stringify(findings) !== JSON.stringify(before)) this.#decide(votes.index, findings);
   }
 
+  /** Adds an outcome to the verdict on a member, unless it has one. */
+  addOutcome(outcome: OutcomeDifference): void {
+    if (this.outcomeOf(outcome.memberId) !== undefined) return;
+    const before = this.#findings;
+    this.#decide(outcome.index, { ...before, outcomes: [...before.outcomes, outcome] });
+  }
+
   close(): Promise<void> {
     this.#isClosed = true;
     return this.#saving;

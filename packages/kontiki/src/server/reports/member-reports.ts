@@ -329,6 +329,8 @@ export class MemberReports {
     const { outcomes } = this.#leadership;
     for (const votes of outcomes?.votes(known.differences.outvoted, this.#deps.nowMs()) ?? [])
       known.judgeOutcomes(votes);
+    for (const outcome of outcomes?.ofOutvotedLeaders(known.differences.outvoted) ?? [])
+      known.addOutcome(outcome);
   }
 
   /** A peer must not be able to fail this division, so a malformed report is only logged. */

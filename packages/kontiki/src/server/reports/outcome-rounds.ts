@@ -1,5 +1,9 @@
 import type { RaftPeerId } from '../../protocol/ids.js';
-import type { FollowerOutcomes, LeaderOutcomes } from '../../protocol/member-report.js';
+import type {
+  FollowerOutcomes,
+  LeaderOutcomes,
+  OutcomeDifference,
+} from '../../protocol/member-report.js';
 import { NO_OUTCOME, type OutcomeLog } from './outcome-log.js';
 import type { OutcomeVote, OutcomeVotes } from './verdict.js';
 
@@ -116,6 +120,22 @@ export class OutcomeRounds {
       votes: this.#votesAt(index),
       isLate: nowMs - sinceMs >= ANSWER_MS,
     }));
+  }
+
+  /**
+   * The `outvoted` members that were leading when their outcomes began to differ. A digest can
+   * outvote such a member before the others have answered, and then no vote would record that.
+   */
+  *ofOutvotedLeaders(outvoted: readonly RaftPeerId[]): Generator<OutcomeDifference, void> {
+    for (const [id, { report, isCurrent }] of this.#followers) {
+      if (report?.differs !== true) continue;
+      const index = report.nextIndex;
+      if (outvoted.includes(id)) {
+        if (isCurrent && report.hasLed) yield { memberId: id, index, hasLed: true };
+      } else if (outvoted.includes(this.#selfId)) {
+        yield { memberId: this.#selfId, index, hasLed: true };
+      }
+    }
   }
 
   #votesAt(index: number): OutcomeVote[] {

@@ -11,3 +11,7 @@ for (const [first, name] of STORY_NAMES.entries()) {
     }
   });
 }
+
+test('a digest that outvotes a leader does not hide that its outcomes differed', async () => {
+  assert.equal((await simulateStory(1799396375))?.message, undefined);
+});
