@@ -99,7 +99,7 @@ describe('one directory, two readers', () => {
       await using cluster = await MixedCluster.start({ kinds: [holder] });
       await cluster.waitForLeader();
       const intruder = cluster.memberOn(other(holder), 'm0');
-      await assert.rejects(intruder.start(), /lock/i);
+      await assert.rejects(intruder.start(), /is (already )?locked/);
       const client = await cluster.client('kontiki');
       assert.ok((await client.call('send', { text: 'still served' })).success);
     });

@@ -185,6 +185,10 @@ public final class StreamLoad {
       final ByteBuffer data = content.slice(start, length);
       replies.add(offset < sizeBytes ? output.writeAsync(data) : output.writeAsync(data, StandardWriteOption.SYNC));
     }
+    if (declaredBytes != sizeBytes) {
+      // If the refusal of the close overtakes a reply to data, Ratis' client drops the refusal's message.
+      replies.forEach(CompletableFuture::join);
+    }
     replies.add(output.closeAsync());
     for (CompletableFuture<DataStreamReply> future : replies) {
       final DataStreamReply reply = future.join();
