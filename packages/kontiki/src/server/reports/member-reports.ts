@@ -199,7 +199,7 @@ export class MemberReports {
     const own = this.#own;
     // Its digest has agreed, so the differences before that no longer count.
     if (wasNamed && !this.#isNamed) own?.outcomes.settleBefore(this.#roundIndex + 1);
-    own?.standing.heardLeader();
+    own?.standing.heardGroup();
     this.silence.fromLeader(report.silenceSerial ?? 0);
     const { count, wantedEntries } = this.#hooks.replacement;
     if (report.round !== undefined && this.#digest.join(report.round)) {
@@ -267,6 +267,7 @@ export class MemberReports {
       const { heard, rounds, outcomes } = this.#leadership;
       const result = rounds.update(heard, nowMs);
       if (result !== undefined) {
+        this.#own?.standing.heardGroup();
         this.known.judge(result);
         outcomes?.onDigestVerdict();
       }

@@ -45,7 +45,7 @@ export class OwnStanding {
   #trust: StateTrust = 'trusted';
   /** Whether this member has been outvoted since before its startup. */
   #isInherited: boolean;
-  #hasHeardLeader = false;
+  #hasHeardGroup = false;
   #chosenUntilMs = Number.NEGATIVE_INFINITY;
   #handOverAtMs = Number.NEGATIVE_INFINITY;
   #replaceAtMs = Number.NEGATIVE_INFINITY;
@@ -88,10 +88,13 @@ export class OwnStanding {
     return true;
   }
 
-  /** Call it after the verdict in a leader's report was merged. */
-  heardLeader(): void {
-    if (!this.#hasHeardLeader) this.#isInherited = this.#isOutvoted;
-    this.#hasHeardLeader = true;
+  /**
+   * Call it once the group's verdict was merged: after a leader's report, or as the leader before
+   * it judges digests. A verdict that comes after the first call concerns this run.
+   */
+  heardGroup(): void {
+    if (!this.#hasHeardGroup) this.#isInherited = this.#isOutvoted;
+    this.#hasHeardGroup = true;
   }
 
   update(nowMs: number): void {
@@ -141,7 +144,7 @@ export class OwnStanding {
     const { known, outcomes, replacement, coversChanges } = this.#parts;
     const { leaderId } = engine;
     const isBusy = replacement.wantedEntries > 0;
-    if (nowMs < this.#replaceAtMs || leaderId === undefined || !this.#hasHeardLeader || isBusy)
+    if (nowMs < this.#replaceAtMs || leaderId === undefined || !this.#hasHeardGroup || isBusy)
       return;
     this.#replaceAtMs = nowMs + REPLACE_PAUSE_MS;
     const outcome = known.outcomeOf(selfId);

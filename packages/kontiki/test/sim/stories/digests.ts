@@ -181,3 +181,22 @@ export async function outvotedLeader(stage: Stage): Promise<void> {
     () => `${late.id} is behind`,
   );
 }
+
+/** A leader whose code changes only its state keeps that state until it is restarted. */
+export async function formerLeader(stage: Stage): Promise<void> {
+  let wrongId: string | undefined;
+  const create = (id, context) => bankWith(() => Number(id === wrongId)).create(context);
+  const leader = await stage.start(create, SHORT_LOG);
+  const isReplaced = (): boolean => filesOf(leader, /before-resync/).length > 0;
+  wrongId = leader.id;
+  const client = stage.client();
+  stage.repeat(200, () => client.io().send(bank.encode('add')));
+  await stage.sleep(40_000);
+  check(!isReplaced(), 'safe replacement', () => `${leader.id} still has its wrong code`);
+  await expectNamed(stage, 'differences are named', [`${leader.id} outvoted`]);
+  wrongId = undefined;
+  leader.losePower();
+  await stage.sleep(100);
+  leader.start();
+  await stage.until('safe replacement', `${leader.id} has the others' state`, 30_000, isReplaced);
+}

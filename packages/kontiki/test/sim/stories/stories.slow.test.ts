@@ -13,5 +13,8 @@ for (const [first, name] of STORY_NAMES.entries()) {
 }
 
 test('a digest that outvotes a leader does not hide that its outcomes differed', async () => {
-  assert.equal((await simulateStory(1799396375))?.message, undefined);
+  assert.equal(
+    (await simulateStory(1799396375, undefined, 'differingOutcomes'))?.message,
+    undefined,
+  );
 });

@@ -7,7 +7,7 @@ import type { Logger } from '#src/common/logger.js';
 import { REAL_WORLD } from '#src/testing/sim/real-world.js';
 import { boundedLog, catchUp, shortAbsence, slowNewcomer } from './catch-up.js';
 import { crashes, flippedBit, foreignDatabase } from './crashes.js';
-import { digests, outvotedLeader, storeDigests } from './digests.js';
+import { digests, formerLeader, outvotedLeader, storeDigests } from './digests.js';
 import { movingGroups } from './moving-groups.js';
 import { differingOutcomes, ignoredOutcomes, newerMajority } from './outcomes.js';
 import { slowCalls } from './slow-calls.js';
@@ -36,6 +36,7 @@ const STORIES = {
   newerMajority,
   slowCalls,
   movingGroups,
+  formerLeader,
 };
 
 export type StoryName = keyof typeof STORIES;
@@ -46,10 +47,11 @@ export const storyOf = (seed: number): StoryName => STORY_NAMES[seed % STORY_NAM
 export async function simulateStory(
   seed: number,
   logger?: (nowMs: () => number) => Logger,
+  name = storyOf(seed),
 ): Promise<Error | undefined> {
   REAL_WORLD.enter();
   try {
-    await STORIES[storyOf(seed)](new Stage(seed, logger));
+    await STORIES[name](new Stage(seed, logger));
     return undefined;
   } catch (error) {
     return toError(error);
