@@ -54,7 +54,7 @@ test('the bank compiles under strict TypeScript, and wrong calls do not', (t) =>
     noEmit: true,
     skipLibCheck: true,
     module: 'nodenext',
-    target: 'es2023',
+    target: 'es2025',
     types: ['node'],
     paths: { kontiki: [`${source}/index.ts`], 'kontiki/testing': [`${source}/testing/index.ts`] },
   };
