@@ -48,10 +48,10 @@ test('a lazy descriptor also works with the protobuf runtime outside of the bund
 
 /** The ES modules that Node loads for these arguments, those below `dist` by their path in it. */
 function loadedBy(...args) {
-  const hooks = `import { writeSync } from 'node:fs';
-    export const load = (url, context, next) => (writeSync(2, url + ' '), next(url, context));`;
+  const preload = `import { writeSync } from 'node:fs';
+    import { registerHooks } from 'node:module';
+    registerHooks({ load: (url, context, next) => (writeSync(2, url + ' '), next(url, context)) });`;
   const asUrl = (code) => `data:text/javascript,${encodeURIComponent(code)}`;
-  const preload = `import { register } from 'node:module'; register("${asUrl(hooks)}");`;
   const { status, stderr } = spawnSync(process.execPath, ['--import', asUrl(preload), ...args], {
     cwd: HOME,
     encoding: 'utf8',

@@ -3,7 +3,7 @@
  * `KONTIKI_MUTANT` if that is set.
  */
 import { readdirSync, readFileSync } from 'node:fs';
-import { register } from 'node:module';
+import { registerHooks } from 'node:module';
 import { transformSync } from 'esbuild';
 import { mutatedSources } from './mutant.js';
 import { mutantNamed } from './table.js';
@@ -30,4 +30,11 @@ for (const [path, text] of title === undefined ? [] : mutatedSources(mutantNamed
   const url = new URL(`../../dist/${path.replace(/\.ts$/, '.js')}`, import.meta.url);
   compiled.set(url.href, transformSync(text, { loader: 'ts', target: 'es2025' }).code);
 }
-register('./loader.js', import.meta.url, { data: compiled });
+registerHooks({
+  load(url, context, next) {
+    const source = compiled.get(url);
+    return source === undefined
+      ? next(url, context)
+      : { format: 'module', source, shortCircuit: true };
+  },
+});
