@@ -50,7 +50,8 @@ test('a lazy descriptor also works with the protobuf runtime outside of the bund
 function loadedBy(...args) {
   const preload = `import { writeSync } from 'node:fs';
     import { registerHooks } from 'node:module';
-    registerHooks({ load: (url, context, next) => (writeSync(2, url + ' '), next(url, context)) });`;
+    const load = (url, context, next) => (writeSync(2, url + ' '), next(url, context));
+    registerHooks({ load });`;
   const asUrl = (code) => `data:text/javascript,${encodeURIComponent(code)}`;
   const { status, stderr } = spawnSync(process.execPath, ['--import', asUrl(preload), ...args], {
     cwd: HOME,
