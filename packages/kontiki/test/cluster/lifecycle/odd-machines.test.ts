@@ -87,10 +87,12 @@ test('a leader survives a transient error reading an old entry, and reads it lat
   await cluster.waitForLeader();
   const lost = cluster.idOf(cluster.followers()[0] ?? assert.fail());
   await cluster.stopServer(lost);
-  for (let i = 0; i < 5; i++) await cluster.write(bytes('x'));
-  // The restart empties the entry caches.
+  // A restart caches only a log of up to 16 KiB, so these entries must then be read from the disk.
+  for (let i = 0; i < 5; i++) await cluster.write(new Uint8Array(8 << 10));
   for (const id of [...cluster.servers.keys()]) await cluster.restartServer(id);
   const leader = cluster.idOf(await cluster.waitForLeader());
+  // The error is meant for the follower's catch-up, and not for the leader's own replay.
+  await eventually('the leader has applied all', () => machineOf(cluster, leader).count === 5);
   let failures = 0;
   cluster.disk(leader).intercept({ operation: 'open', path: /current\/log/ }, ({ isChange }) => {
     if (isChange || failures > 0) return;
