@@ -45,6 +45,7 @@ export {
 } from '../rpc/transport.js';
 export { unlessAborted } from '../runtime/abort.js';
 export { copyInto } from '../runtime/copy-into.js';
+export { FreedMemory } from '../runtime/freed-memory.js';
 export { busyMeter, type Means, machineMeans, spareCoresMeter } from '../runtime/machine.js';
 export { openFilesMax } from '../runtime/open-files.js';
 export { ALIGNMENT_BYTES, isPageAligned } from '../runtime/page-aligned.js';

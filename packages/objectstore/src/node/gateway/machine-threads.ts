@@ -1,9 +1,11 @@
 /** Gateway threads as Node's worker threads. */
 import type { Transferable } from 'node:worker_threads';
+import { nodeRuntime } from 'kontiki';
 import {
   busyMeter,
   canHandOver,
   canShareSockets,
+  FreedMemory,
   type Means,
   machineMeans,
   Supervisor,
@@ -41,6 +43,7 @@ export function machineThreads(): ThreadPlatform | undefined {
     start: startThread,
     busy: busyMeter(),
     spareCores: spareCoresMeter(machineMeans().cores),
+    freedMemory: (logger) => new FreedMemory(nodeRuntime().timers, logger),
   };
 }
 

@@ -1,5 +1,7 @@
 /** What gateway threads take from the machine. The simulator replaces all of it. */
 
+import type { Logger } from 'kontiki';
+import type { FreedMemory } from 'kontiki/internal';
 import type { Batch, Post } from '../../rpc/channel.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
 import type { StoreRuntime } from '../../rpc/transport.js';
@@ -30,6 +32,8 @@ export interface ThreadPlatform {
   readonly busy: BusyMeter;
   /** How many of the machine's cores were idle since the last call. */
   spareCores(): number;
+  /** Returns the memory of ended threads to the system. The simulator has none to return. */
+  freedMemory?(logger: Logger): Pick<FreedMemory, 'schedule' | 'cancel'>;
 }
 
 /** The machine as a gateway thread sees it. */

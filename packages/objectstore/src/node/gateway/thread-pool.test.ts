@@ -26,6 +26,8 @@ async function startPool() {
     refusals: 0,
     /** What the threads were last told to divide the limits by. */
     divisor: 0,
+    /** Whether the memory of ended threads is about to be returned. */
+    isReturningMemory: false,
   };
   const loadOf = (connections: number) => ({ busy: machine.busy, requests: 1, connections });
   const start: ThreadPlatform['start'] = ({ onMessage, onExit }) => {
@@ -53,8 +55,15 @@ async function startPool() {
     };
     return { post: (batch) => channel.receive(batch), kill: () => queueMicrotask(exit) };
   };
+  const freedMemory = () => ({
+    schedule: () => Object.assign(machine, { isReturningMemory: true }),
+    cancel: () => Object.assign(machine, { isReturningMemory: false }),
+  });
   const pool = new ThreadPool({
-    platform: { accepting: 'sharedSocket', start, busy: () => machine.busy, spareCores: () => 1 },
+    platform: {
+      ...{ accepting: 'sharedSocket', start, freedMemory },
+      ...{ busy: () => machine.busy, spareCores: () => 1 },
+    },
     runtime: { timers },
     logger: NULL_LOGGER,
     settings: s3SettingsOf({ threads: 4 }),
@@ -77,8 +86,22 @@ async function startPool() {
       await settle();
     }
   };
-  return { machine, own, run, serving: () => pool.team.threads?.() };
+  return { pool, machine, own, run, serving: () => pool.team.threads?.() };
 }
+
+describe('a pool whose threads end', () => {
+  it('returns their memory to the system, unless the load returns or it is closing', async () => {
+    const { pool, machine, run } = await startPool();
+    await run(1, 20);
+    equal(machine.isReturningMemory, false);
+    await run(0, 125);
+    equal(machine.isReturningMemory, true);
+    await run(1, 20);
+    equal(machine.isReturningMemory, false);
+    await pool.close();
+    deepEqual([machine.threads, machine.isReturningMemory], [0, false]);
+  });
+});
 
 describe('a pool that cannot start all the threads that its load asks for', () => {
   it('divides the limits among those that run, and ends them when calm', async () => {

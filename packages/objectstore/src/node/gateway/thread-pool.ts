@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import type { Logger, Runtime, Timer } from 'kontiki';
-import { Demand } from 'kontiki/internal';
+import { Demand, type FreedMemory } from 'kontiki/internal';
 import { ABORT_TIMEOUT_MS } from '../../client/data/data-writer.js';
 import { within } from '../../common/time.js';
 import { messageOf } from '../../model/errors.js';
@@ -52,6 +52,7 @@ export class ThreadPool {
   /** A thread keeps its row until it has exited, which limits how many can be stuck (O-111c). */
   readonly #freeRows: number[];
   readonly #links = new Set<ThreadLink>();
+  readonly #freedMemory: Pick<FreedMemory, 'schedule' | 'cancel'> | undefined;
   #certificates: Certificates;
   #own: GatewayMember | undefined;
   #timer: Timer | undefined;
@@ -70,6 +71,7 @@ export class ThreadPool {
     const most = Math.max(settings.threads, settings.minThreads);
     this.#options = options;
     this.#certificates = options.certificates;
+    this.#freedMemory = platform.freedMemory?.(options.logger);
     this.#demand = new Demand(settings.minThreads, most);
     this.#freeRows = Array.from({ length: 2 * most }, (_, n) => n + 1);
     this.#tally = new SharedArrayBuffer(tallyBytesOf(2 * most + 1));
@@ -99,6 +101,7 @@ export class ThreadPool {
     const { runtime, settings } = this.#options;
     this.#isClosed = true;
     this.#timer?.cancel();
+    this.#freedMemory?.cancel();
     const links = [...this.#links];
     if (links.length === 0) return;
     const exited = Promise.all(links.map((link) => link.exited));
@@ -198,10 +201,12 @@ export class ThreadPool {
       onExit: () => {
         tally.clear();
         this.#links.delete(link);
+        if (!this.#isClosed) this.#freedMemory?.schedule();
         this.#freeRows.push(row);
       },
     });
     this.#links.add(link);
+    this.#freedMemory?.cancel();
     void link.started.then(() => {
       if (link.state !== 'serving') return;
       this.#failedStarts = 0;

@@ -4,6 +4,7 @@ import { connect, type Socket } from 'node:net';
 import { describe, it } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import { createCertificateAuthority } from '../../../runtime/certificates.js';
+import { FreedMemory } from '../../../runtime/freed-memory.js';
 import { eventually } from '../../../testing/eventually.js';
 import { TEST_LIMITS } from '../../conformance/harness.test-support.js';
 import { GrpcTransport } from '../../grpc/transport.js';
@@ -224,6 +225,19 @@ describe('the elastic pool', () => {
       await new Promise<void>((resolve) => channel.close(0, resolve));
       await server.close(0);
     }
+  });
+
+  it('returns the memory of its threads when they have ended', async (t) => {
+    const { mock } = t.mock.method(FreedMemory.prototype, 'schedule');
+    await using run = await start('channel');
+    run.machine.mainIsBusy = true;
+    await until('traffic on a thread', () => isOnThread(run.pooled));
+    assert.equal(mock.callCount(), 0);
+    run.machine.mainIsBusy = false;
+    run.sender.isPaused = true;
+    await until('no thread', () => run.pool.threadCount === 0);
+    await run.pool.stopped();
+    assert.equal(mock.callCount(), 2);
   });
 
   it('starts no thread for a busy main thread without bulk traffic', async () => {

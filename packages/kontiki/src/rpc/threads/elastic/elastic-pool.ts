@@ -2,7 +2,7 @@ import { Demand, SATURATED, threadsFor } from '../../../common/demand.js';
 import { messageOf } from '../../../common/errors.js';
 import type { Logger } from '../../../common/logger.js';
 import type { Runtime, Timer } from '../../../common/runtime.js';
-import { askForCollection } from '../../../runtime/collect-garbage.js';
+import { FreedMemory } from '../../../runtime/freed-memory.js';
 import {
   busyMeter,
   machineMeans,
@@ -62,6 +62,7 @@ export class ElasticPool implements MemberPool {
   readonly #stopping = new Set<Promise<void>>();
   /** The connections that `leastBusy` has given to each thread since the last check. */
   readonly #placed = new Map<ThreadLink, number>();
+  readonly #freedMemory = new FreedMemory(this.runtime.timers, { log: this.#log.bind(this) });
   /** Dropped with the last thread, which frees the buffers that it keeps. */
   #slabs: SlabPool | undefined;
   #timer: Timer | undefined;
@@ -72,7 +73,6 @@ export class ElasticPool implements MemberPool {
   #retryPauseChecks: number = RETRY_PAUSE_CHECKS[0];
   #startedCount = 0;
   #hasWarned = false;
-  #hasGarbage = false;
 
   constructor(machine: PoolMachine) {
     this.#machine = machine;
@@ -120,6 +120,7 @@ export class ElasticPool implements MemberPool {
     if (!this.#members.delete(member) || this.#members.size > 0) return;
     this.#timer?.cancel();
     this.#timer = undefined;
+    this.#freedMemory.cancel();
     this.#demand.limitTo(0);
     for (const link of [...this.#starting, ...this.#serving, ...this.#retiring]) this.#stop(link);
     this.#starting = [];
@@ -140,7 +141,6 @@ export class ElasticPool implements MemberPool {
   #check(): void {
     this.#scheduleCheck();
     this.#checks++;
-    if (this.#hasGarbage) this.#collect();
     const mainBusy = this.#machine.mainBusy();
     if (this.threadCount === 0 && mainBusy < SATURATED) {
       this.#demand.observe([{ busy: mainBusy, requests: 0, connections: 0 }], () => 0);
@@ -211,6 +211,7 @@ export class ElasticPool implements MemberPool {
   }
 
   #startThread(): ThreadLink {
+    this.#freedMemory.cancel();
     this.#slabs ??= new SlabPool(this.runtime.timers);
     const link: ThreadLink = new ThreadLink({
       name: `rpc-io-${this.#startedCount++}`,
@@ -258,19 +259,9 @@ export class ElasticPool implements MemberPool {
   #stop(link: ThreadLink): void {
     const stopping: Promise<void> = link.stop(STOP_LIMIT_MS, [ToThread.STOP]).then(() => {
       this.#stopping.delete(stopping);
-      this.#hasGarbage = true;
+      if (this.#members.size > 0) this.#freedMemory.schedule();
     });
     this.#stopping.add(stopping);
-  }
-
-  /** Gives back the buffers that ended threads have shared with this one. */
-  #collect(): void {
-    this.#hasGarbage = false;
-    try {
-      askForCollection();
-    } catch (error) {
-      this.#log('warn', `the memory of an I/O thread is freed later: ${messageOf(error)}`);
-    }
   }
 
   /** The pool writes to the log of a member with bulk traffic, or else of its oldest member. */
