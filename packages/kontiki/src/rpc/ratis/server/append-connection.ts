@@ -1,5 +1,7 @@
+import { SATURATED } from '../../../common/demand.js';
 import type { Counter } from '../../../metrics/counter.js';
 import type { ReplaceableChannel } from '../../replaceable-channel.js';
+import type { ChannelLoad } from '../../transport.js';
 import {
   type AppendSender,
   AppendStream,
@@ -16,15 +18,24 @@ export interface AppendTraffic {
 
 export type TrafficOf = (connection: AppendConnection) => AppendTraffic;
 
+/** A connection with this many unwritten bytes has a backlog. Small entries do not reach it. */
+const BACKLOG_BYTES = 256 * 1_024;
+/** Fewer samples cannot tell a lasting backlog from a single large entry. */
+const SAMPLES_MIN = 4;
+
 /** One of the connections that carry entries to a peer. */
 export class AppendConnection {
   readonly index: number;
   readonly channel: ReplaceableChannel;
   /** The number of groups assigned to this connection. */
   groups = 0;
+  /** As of the latest `judgeLoad`. Undefined for a connection on the main thread. */
+  load: ChannelLoad | undefined;
   readonly #traffic: AppendTraffic;
   readonly #streams = new Set<AppendStream>();
   #isUsed = false;
+  #samples = 0;
+  #backlogs = 0;
 
   constructor(index: number, channel: ReplaceableChannel, trafficOf: TrafficOf) {
     this.index = index;
@@ -41,6 +52,24 @@ export class AppendConnection {
     let total = 0;
     for (const stream of this.#streams) total += stream.bufferedBytes;
     return total;
+  }
+
+  sampleBacklog(): void {
+    if (this.channel.load === undefined) return;
+    this.#samples++;
+    if (this.queuedBytes >= BACKLOG_BYTES) this.#backlogs++;
+  }
+
+  /**
+   * A lasting backlog counts as saturation too, because the peer's thread may be saturated long
+   * before ours. That happens with a peer that has slower cores, or that runs Ratis.
+   */
+  judgeLoad(): void {
+    const { load } = this.channel;
+    const hasBacklog = this.#samples >= SAMPLES_MIN && this.#backlogs >= SATURATED * this.#samples;
+    this.load = load && { threads: load.threads, isSaturated: load.isSaturated || hasBacklog };
+    this.#samples = 0;
+    this.#backlogs = 0;
   }
 
   /** Opens a stream for a group, and adds what it sends to that group's `sentBytes`. */

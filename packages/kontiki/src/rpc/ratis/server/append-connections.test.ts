@@ -12,18 +12,26 @@ import type { AppendSender } from './append-entries-sender.js';
 function leaderOf(weights: readonly number[], count: number | 'followsLoad' = 'followsLoad') {
   const state = {
     loadOf: (_index: number): ChannelLoad | undefined => undefined,
+    /** What each stream has not written yet, at the given reply of a round. */
+    queuedBytesAt: (_reply: number) => 0,
     closed: 0,
     moves: 0,
   };
   const connections: AppendConnection[] = [];
   let opened = 0;
+  let reply = 0;
   const open = (index = opened++) =>
     new ReplaceableChannel(() => {
       const channel = {
         get load() {
           return state.loadOf(index);
         },
-        openStream: () => ({ send: () => true, halfClose: () => undefined }),
+        openStream: () => ({
+          ...{ send: () => true, halfClose: () => undefined },
+          get bufferedBytes() {
+            return state.queuedBytesAt(reply);
+          },
+        }),
         close: () => void state.closed++,
       };
       return channel as unknown as RpcChannel;
@@ -51,6 +59,7 @@ function leaderOf(weights: readonly number[], count: number | 'followsLoad' = 'f
     ...{ commitInfos: [], spanContext: undefined },
   };
   let nowMs = 0;
+  appends.review(nowMs);
   /** Returns the number of groups on each connection after the review. */
   const round = (): number[] => {
     for (const [at, id] of ids.entries()) {
@@ -63,8 +72,10 @@ function leaderOf(weights: readonly number[], count: number | 'followsLoad' = 'f
       streams[at] ??= appends.open(id, { ...listener, onMoveRequested });
       for (let sent = 0; sent < weights[at]!; sent++) streams[at]!.send(header, []);
     }
-    nowMs += 2_000;
-    appends.review(nowMs);
+    for (reply = 0; reply < 15; reply++) {
+      nowMs += 100;
+      appends.review(nowMs);
+    }
     return connections.map(({ groups }) => groups).filter((groups) => groups > 0);
   };
   const stop = (): void => {
@@ -98,6 +109,25 @@ describe('the connections for entries', () => {
     );
     const { moves } = leader;
     assert.deepEqual([leader.round(), leader.moves], [[3, 3, 3, 3], moves]);
+  });
+
+  it('double while entries wait, because the peer is slower than the own thread', () => {
+    const leader = leaderOf(Array(12).fill(1));
+    leader.queuedBytesAt = () => 1_000_000;
+    assert.deepEqual(leader.round(), [12]);
+    leader.loadOf = () => ({ isSaturated: false, threads: 8 });
+    assert.deepEqual([leader.round(), leader.round()].at(-1), [3, 3, 3, 3]);
+    const { moves } = leader;
+    assert.deepEqual([leader.round(), leader.moves], [[3, 3, 3, 3], moves]);
+  });
+
+  it('stay at one if entries wait only at times, or only small ones wait', () => {
+    const leader = leaderOf(Array(12).fill(1));
+    leader.loadOf = () => ({ isSaturated: false, threads: 8 });
+    leader.queuedBytesAt = (reply) => (reply % 2) * 1_000_000;
+    assert.deepEqual([leader.round(), leader.round()].at(-1), [12]);
+    leader.queuedBytesAt = () => 1_000;
+    assert.deepEqual(leader.round(), [12]);
   });
 
   it('get their groups by bytes', () => {

@@ -26,6 +26,8 @@ export function javaHashOf(groupId: RaftGroupId): number {
 
 /** How often the number of connections and their groups are reviewed, if they follow the load. */
 const REVIEW_MS = 1_500;
+/** How often their backlogs are sampled in between. */
+const SAMPLE_MS = 100;
 
 /** A group that sends entries to the peer. */
 interface Assignment {
@@ -48,6 +50,7 @@ export class AppendConnections {
   readonly #byGroup = new IdTable<Assignment>();
   #count: number;
   #reviewedAtMs = Number.NEGATIVE_INFINITY;
+  #sampledAtMs = Number.NEGATIVE_INFINITY;
 
   /** `open` creates another connection to the peer. */
   constructor(
@@ -93,14 +96,18 @@ export class AppendConnections {
 
   /** Call on each reply. Adapts the connections to the load when a review is due. */
   review(nowMs: number): void {
-    if (this.#options.count !== 'followsLoad' || nowMs - this.#reviewedAtMs < REVIEW_MS) return;
+    if (this.#options.count !== 'followsLoad' || nowMs - this.#sampledAtMs < SAMPLE_MS) return;
+    this.#sampledAtMs = nowMs;
+    for (const connection of this.#byIndex.values()) connection.sampleBacklog();
+    if (nowMs - this.#reviewedAtMs < REVIEW_MS) return;
     this.#reviewedAtMs = nowMs;
+    for (const connection of this.#byIndex.values()) connection.judgeLoad();
     this.#disconnectSpare();
     const groups = this.#byGroup.values();
     const before = this.#count;
     this.#count = connectionCountFor(
       this.#inUse().map((connection) => ({
-        load: connection.channel.load,
+        load: connection.load,
         activeGroups: groups.filter((one) => one.connection === connection && one.sentBytes > 0)
           .length,
       })),
@@ -117,7 +124,7 @@ export class AppendConnections {
     const items = groups.map((group) => ({ group, weight: group.sentBytes }));
     const bins = this.#inUse().map((connection) => {
       const own = items.filter(({ group }) => group.connection === connection);
-      const isSaturated = own.length > 0 && connection.channel.load?.isSaturated === true;
+      const isSaturated = own.length > 0 && connection.load?.isSaturated === true;
       const weight = own.reduce((sum, item) => sum + item.weight, 0);
       return isSaturated
         ? { items: own, fixedWeight: 0, accepts: false }
