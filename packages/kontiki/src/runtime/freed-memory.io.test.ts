@@ -47,7 +47,7 @@ test('free pages between live buffers return to the system', { skip }, async () 
     gc();
     const kept = megabytes();
     await trimNativeHeap();
-    const isWhole = buffers.every((bytes, n) => bytes.every((byte) => byte === (64 * n + 63) % 256));
+    const isWhole = buffers.every((all, n) => all.every((byte) => byte === (64 * n + 63) % 256));
     print({ kept, trimmed: megabytes(), isWhole });`,
     ['--expose-gc', '--no-concurrent-array-buffer-sweeping'],
   );
@@ -65,8 +65,8 @@ for (const flags of [
 }
 
 test("the thread does not run the program's preloaded modules again", { skip }, async () => {
-  const failInThread = `if (!process.getBuiltinModule('worker_threads').isMainThread) throw Error()`;
-  const NODE_OPTIONS = `--import=data:text/javascript,${encodeURIComponent(failInThread)}`;
+  const preload = `if (!process.getBuiltinModule('worker_threads').isMainThread) throw Error()`;
+  const NODE_OPTIONS = `--import=data:text/javascript,${encodeURIComponent(preload)}`;
   assert.equal(await run('await trimNativeHeap(); print(threads);', [], { NODE_OPTIONS }), 1);
 });
 

@@ -36,9 +36,9 @@ export function askForCollection(): void {
 }
 
 /**
- * Makes glibc return its free pages, which it otherwise keeps for good unless they lie at the end of
- * an arena. A thread of its own makes the call, because that takes long for many pages. Does nothing
- * on other systems, or if this process may not use `node:ffi`.
+ * Makes glibc return its free pages, which it otherwise keeps for good unless they lie at the end
+ * of an arena. A thread of its own makes the call, because that takes long for many pages. Does
+ * nothing on other systems, or if this process may not use `node:ffi`.
  */
 export async function trimNativeHeap(): Promise<void> {
   // The thread does not inherit Node's options, so the user's choice is checked here.

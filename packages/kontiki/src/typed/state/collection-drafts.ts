@@ -176,12 +176,16 @@ class SetView extends Host {
  * then does `util.isDeepStrictEqual` compare it by its entries. Newer methods, such as `union`,
  * throw, as they do on members of older releases. Returns the function that adds the methods.
  */
-function installer(methods: object, real: object): <T extends object>(view: T) => T {
+function installer(
+  methods: object,
+  real: object,
+  advice: string,
+): <T extends object>(view: T) => T {
   const keys = new Set([...Object.getOwnPropertyNames(real), ...Reflect.ownKeys(methods)]);
   keys.delete('constructor');
   const properties = [...keys].map((key) => {
     const value = (): never => {
-      throw new TypeError(`the state has no method ${String(key)}: copy it, as in new Set(view)`);
+      throw new TypeError(`the state has no method ${String(key)}: ${advice}`);
     };
     const refusal = { value, writable: true, configurable: true };
     return { key, descriptor: Object.getOwnPropertyDescriptor(methods, key) ?? refusal };
@@ -192,8 +196,8 @@ function installer(methods: object, real: object): <T extends object>(view: T) =
   };
 }
 
-const asMap = installer(MapView.prototype, Map.prototype);
-const asSet = installer(SetView.prototype, Set.prototype);
+const asMap = installer(MapView.prototype, Map.prototype, 'use has and set');
+const asSet = installer(SetView.prototype, Set.prototype, 'copy it, as in new Set(view)');
 
 class SetEntries implements Entries {
   readonly #set: Set<unknown>;

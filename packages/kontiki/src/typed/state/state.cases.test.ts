@@ -237,3 +237,12 @@ test('a view that is used again shows nothing of an edit that was given up', () 
   assert.equal(second.root, view);
   assert.deepEqual([view.size, [...view]], [1, [['a', 1]]]);
 });
+
+test('a Map advises no copy for an insertion, since that would not change the state', () => {
+  run<Map<string, number>>(new State(new Map()), (map) => {
+    for (const name of ['getOrInsert', 'getOrInsertComputed']) {
+      const insert = () => Reflect.get(map, name).call(map, 'a', () => 1);
+      assert.throws(insert, { message: `the state has no method ${name}: use has and set` });
+    }
+  });
+});

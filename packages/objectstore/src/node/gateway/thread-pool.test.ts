@@ -8,6 +8,20 @@ import type { ThreadPlatform } from './platform.js';
 import type { Conditions } from './protocol.js';
 import { ThreadPool, type ThreadPoolOptions } from './thread-pool.js';
 
+const idleMachine = () => ({
+  busy: 0,
+  /** The system refuses threads beyond this number. */
+  mostThreads: Number.POSITIVE_INFINITY,
+  /** Whether the clients of a retiring thread stay, as those that listen to events do. */
+  clientsStay: false,
+  threads: 0,
+  refusals: 0,
+  /** What the threads were last told to divide the limits by. */
+  divisor: 0,
+  /** Whether the memory of ended threads is about to be returned. */
+  isReturningMemory: false,
+});
+
 /** A pool of up to four threads that the test plays, with checks that the test gives. */
 async function startPool() {
   const due = new Set<() => void>();
@@ -16,19 +30,7 @@ async function startPool() {
     return { cancel: () => void due.delete(run) };
   };
   const timers = { schedule, defer: queueMicrotask };
-  const machine = {
-    busy: 0,
-    /** The system refuses threads beyond this number. */
-    mostThreads: Number.POSITIVE_INFINITY,
-    /** Whether the clients of a retiring thread stay, as those that listen to events do. */
-    clientsStay: false,
-    threads: 0,
-    refusals: 0,
-    /** What the threads were last told to divide the limits by. */
-    divisor: 0,
-    /** Whether the memory of ended threads is about to be returned. */
-    isReturningMemory: false,
-  };
+  const machine = idleMachine();
   const loadOf = (connections: number) => ({ busy: machine.busy, requests: 1, connections });
   const start: ThreadPlatform['start'] = ({ onMessage, onExit }) => {
     if (machine.threads >= machine.mostThreads) {

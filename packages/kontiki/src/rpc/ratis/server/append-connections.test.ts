@@ -8,6 +8,18 @@ import type { AppendConnection } from './append-connection.js';
 import { AppendConnections } from './append-connections.js';
 import type { AppendSender } from './append-entries-sender.js';
 
+const HEADER = {
+  ...{
+    requestorId: 'a',
+    replyId: 'b',
+    raftGroupId: new Uint8Array(16),
+    callId: 1,
+    leaderTerm: 1,
+  },
+  ...{ previousTerm: undefined, previousIndex: undefined, leaderCommit: 0, initializing: false },
+  ...{ commitInfos: [], spanContext: undefined },
+};
+
 /** A leader whose groups send the given numbers of requests between two reviews. */
 function leaderOf(weights: readonly number[], count: number | 'followsLoad' = 'followsLoad') {
   const state = {
@@ -47,17 +59,6 @@ function leaderOf(weights: readonly number[], count: number | 'followsLoad' = 'f
     streams[at]?.halfClose();
     streams[at] = undefined;
   };
-  const header = {
-    ...{
-      requestorId: 'a',
-      replyId: 'b',
-      raftGroupId: new Uint8Array(16),
-      callId: 1,
-      leaderTerm: 1,
-    },
-    ...{ previousTerm: undefined, previousIndex: undefined, leaderCommit: 0, initializing: false },
-    ...{ commitInfos: [], spanContext: undefined },
-  };
   let nowMs = 0;
   appends.review(nowMs);
   /** Returns the number of groups on each connection after the review. */
@@ -70,7 +71,7 @@ function leaderOf(weights: readonly number[], count: number | 'followsLoad' = 'f
       const unexpected = () => assert.fail('the channel has no events');
       const listener = { onReply: unexpected, onDrain: unexpected, onEnd: unexpected };
       streams[at] ??= appends.open(id, { ...listener, onMoveRequested });
-      for (let sent = 0; sent < weights[at]!; sent++) streams[at]!.send(header, []);
+      for (let sent = 0; sent < weights[at]!; sent++) streams[at]!.send(HEADER, []);
     }
     for (reply = 0; reply < 15; reply++) {
       nowMs += 100;
