@@ -2,10 +2,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { isBuiltin } from 'node:module';
 import { test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { eventually } from '../testing/index.js';
-import { askForCollection } from './freed-memory.js';
 
 const MODULE = new URL('./freed-memory.js', import.meta.url).href;
 const { header } = process.report.getReport() as { header: { glibcVersionRuntime?: string } };
@@ -14,7 +11,7 @@ const skip = !(header.glibcVersionRuntime && isBuiltin('node:ffi')) && 'needs gl
 /** Runs a program, which must print JSON and no warning, and must end by itself. */
 async function run(source: string, flags: readonly string[] = [], env = {}) {
   const program = `
-    const { FreedMemory, trimNativeHeap } = await import('${MODULE}');
+    const { askForCollection, FreedMemory, trimNativeHeap } = await import('${MODULE}');
     let threads = 0;
     process.on('worker', () => threads++);
     const print = (value) => console.log(JSON.stringify(value));
@@ -27,16 +24,20 @@ async function run(source: string, flags: readonly string[] = [], env = {}) {
 }
 
 test('shared memory that was dropped is freed when a collection is asked for', async () => {
-  const held = [new SharedArrayBuffer(1_024 * 1_024)];
-  let isFreed = false;
-  const registry = new FinalizationRegistry(() => (isFreed = true));
-  registry.register(held[0] as SharedArrayBuffer, 'the buffer', held);
-  await sleep(10);
-  held.pop();
-  askForCollection();
-  // After eight seconds, V8 would collect once by itself.
-  await eventually('the end of the buffer', () => isFreed, 5_000);
-  registry.unregister(held);
+  // The first collection ends one that is under way. Without the last flag, V8 would begin another.
+  const isFreed = await run(
+    `let isFreed = false;
+    globalThis.registry = new FinalizationRegistry(() => (isFreed = true));
+    const held = [new SharedArrayBuffer(2 ** 20)];
+    held.forEach((memory) => registry.register(memory, 'the buffer'));
+    gc();
+    held.length = 0;
+    askForCollection();
+    for (let n = 0; n < 2_000 && !isFreed; n++) await new Promise((done) => setTimeout(done, 10));
+    print(isFreed);`,
+    ['--expose-gc', '--no-memory-reducer'],
+  );
+  assert.equal(isFreed, true);
 });
 
 test('free pages between live buffers return to the system', { skip }, async () => {

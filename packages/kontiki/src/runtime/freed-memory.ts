@@ -8,9 +8,12 @@ import type { Timer, Timers } from '../common/runtime.js';
 
 /** V8 begins a collection when buffers have grown by 64 MiB since the last one. */
 const PRESSURE_BYTES = 128 * 1_024 * 1_024;
-/** Threads that were told to end together exit within this time, and share one collection. */
-const COLLECT_AFTER_MS = 1_000;
-/** V8 has by then ended that collection, and the one with which it shrinks an idle heap. */
+/**
+ * Threads that were told to end together exit within the first time, and share their collections.
+ * There are two, because the first may join one that has marked the buffers as alive already.
+ */
+const COLLECT_AFTER_MS = [1_000, 10_000];
+/** V8 has by then ended those collections. */
 const TRIM_AFTER_MS = 20_000;
 
 /** Only glibc has the function. The lookup fails on musl, which keeps little freed memory. */
@@ -61,9 +64,11 @@ export class FreedMemory {
 
   schedule(): void {
     this.cancel();
+    const after = (delayMs: number, step: () => unknown): Timer =>
+      this.#timers.schedule(delayMs, () => void this.#attempt(step), true);
     this.#steps = [
-      this.#timers.schedule(COLLECT_AFTER_MS, () => void this.#attempt(askForCollection), true),
-      this.#timers.schedule(TRIM_AFTER_MS, () => void this.#attempt(trimNativeHeap), true),
+      ...COLLECT_AFTER_MS.map((delayMs) => after(delayMs, askForCollection)),
+      after(TRIM_AFTER_MS, trimNativeHeap),
     ];
   }
 
