@@ -1,5 +1,6 @@
 import { Loan } from '../common/loans.js';
 import type { Timers } from '../common/runtime.js';
+import { type CollectionPacer, collectionPacer } from '../runtime/collection-pacer.js';
 import {
   ALIGNED_BYTES_MIN,
   allocateMapped,
@@ -7,7 +8,6 @@ import {
   allocateShared,
 } from '../runtime/page-aligned.js';
 import { BufferPool, roundedCapacity } from './buffer-pool.js';
-import { BufferStock } from './buffer-stock.js';
 
 const IDLE_BYTES_MAX = 256 * 1_024 * 1_024;
 /** V8 ignores shared memory when it schedules garbage collection, so it needs its own limit. */
@@ -22,7 +22,6 @@ const BURST_BYTES = 8 * 1_024 * 1_024;
 export class MessagePool {
   readonly #buffers: BufferPool;
   readonly #isShared: boolean;
-  readonly #stock: BufferStock | undefined;
   #lentBytes = 0;
   #allocate: (capacity: number) => Uint8Array;
   /** Notices loans that were never released, which would use up the limit. */
@@ -32,7 +31,6 @@ export class MessagePool {
   constructor(timers: Timers, isShared = false) {
     this.#isShared = isShared;
     this.#allocate = isShared ? allocateShared : Buffer.allocUnsafeSlow;
-    this.#stock = isShared ? undefined : new BufferStock(timers);
     this.#buffers = new BufferPool({
       capacityFor: roundedCapacity,
       allocate: (capacity) => this.#allocate(capacity),
@@ -77,13 +75,12 @@ export class MessagePool {
   }
 
   /**
-   * For the large messages that are not lent. A worker thread has none: it transfers each message
-   * in a buffer of its exact size.
+   * For the large messages that are not lent. An I/O thread has none, because it transfers them.
    *
    * @internal
    */
-  get stock(): BufferStock | undefined {
-    return this.#stock;
+  get pacer(): CollectionPacer | undefined {
+    return this.#isShared ? undefined : collectionPacer();
   }
 
   /** Whether `lend` would need no new memory. @internal */

@@ -1,6 +1,6 @@
 import { loanOf } from '../../common/loans.js';
+import type { CollectionPacer } from '../../runtime/collection-pacer.js';
 import { copyInto } from '../../runtime/copy-into.js';
-import type { BufferStock } from '../buffer-stock.js';
 import type { MessagePool } from '../message-pool.js';
 import { type RpcStatus, StatusCode } from '../transport.js';
 import { FRAME_HEAD_BYTES } from './frame-encoder.js';
@@ -31,8 +31,8 @@ const CHUNK_OVERHEAD_BYTES = 128;
 export class FrameDecoder {
   /** If set, messages of more than 64 KiB are lent from it. */
   pool: MessagePool | undefined;
-  /** If set, it allocates the messages of more than 64 KiB that are not lent. */
-  stock: BufferStock | undefined;
+  /** If set, it counts the messages of more than 64 KiB that are not lent. */
+  pacer: CollectionPacer | undefined;
   /** False leaves the next message unread. */
   mayRead: ((length: number) => unknown) | undefined;
   readonly #maxMessageBytes: number;
@@ -210,7 +210,10 @@ export class FrameDecoder {
 
   #bufferFor(length: number): Uint8Array {
     if (length <= PROMPT_BYTES) return allocate(length);
-    return this.pool?.lend(length) ?? this.stock?.take(length) ?? allocate(length);
+    const lent = this.pool?.lend(length);
+    if (lent !== undefined) return lent;
+    this.pacer?.count(length);
+    return allocate(length);
   }
 
   #readBody(): Uint8Array | undefined {

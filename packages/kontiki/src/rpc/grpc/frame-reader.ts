@@ -1,5 +1,5 @@
 import type { Timers } from '../../common/runtime.js';
-import type { BufferStock } from '../buffer-stock.js';
+import type { CollectionPacer } from '../../runtime/collection-pacer.js';
 import type { MessagePool } from '../message-pool.js';
 import type { RpcStatus } from '../transport.js';
 import { FrameDecoder } from './frame-decoder.js';
@@ -15,8 +15,8 @@ export interface FrameReaderOptions {
   /** Accounts for the buffered bytes; undefined disables the accounting. */
   readonly memory?: ConnectionMemory;
   readonly mayRead?: MayRead | undefined;
-  /** Allocates the large messages that are not lent. */
-  readonly stock?: BufferStock | undefined;
+  /** Counts the large messages that are not lent. */
+  readonly pacer?: CollectionPacer | undefined;
 }
 
 /** A message that is read `ahead` takes no inbound memory. Pause before returning false. */
@@ -58,7 +58,7 @@ export class FrameReader implements InboundStream {
       (length) => options.mayRead?.(length) === 'ahead' || this.#memory?.reserve(length) !== false,
       options.isEncodingUnsupported,
     );
-    this.#decoder.stock = options.stock;
+    this.#decoder.pacer = options.pacer;
     this.#decoder.mayRead = options.mayRead;
     if (options.isPaused) source.pause();
   }

@@ -112,7 +112,7 @@ export class ServerExchange implements OutboundStream {
         isEncodingUnsupported,
         memory,
         mayRead: listener.mayRead?.bind(listener),
-        stock: this.context.pool.stock,
+        pacer: this.context.pool.pacer,
       },
       {
         onMessage: (message) => {

@@ -3,6 +3,7 @@ import type { Transferable, Worker } from 'node:worker_threads';
 import { Loan } from '../../common/loans.js';
 import { LOG_LEVELS, type Logger, type LogLevel } from '../../common/logger.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
+import { collectionPacer } from '../../runtime/collection-pacer.js';
 import { ConnectionError } from '../grpc/errors.js';
 import { Received } from './backlog.js';
 import { type Guarded, guard, unguard } from './exit-guard.js';
@@ -253,6 +254,9 @@ export class ThreadLink implements Guarded {
   #receive(batch: Batch<FromThreadRecord>): void {
     this.#received.add(batch);
     const [records, packets] = batch;
+    for (const { byteLength } of packets) {
+      if (byteLength > PACKED_BYTES) collectionPacer().count(byteLength);
+    }
     const messages = new PacketReader(packets);
     for (const record of records) {
       switch (record[0]) {

@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { loanOf } from '../../common/loans.js';
 import type { LogLevel } from '../../common/logger.js';
 import { createCertificateAuthority } from '../../runtime/certificates.js';
+import { CollectionPacer } from '../../runtime/collection-pacer.js';
 import { findFreePorts } from '../../testing/process/free-ports.js';
 import {
   bytes,
@@ -94,6 +95,28 @@ describe('event-loop threads', () => {
     for (const { channel } of peers) channel.close(0);
     await server.close(0);
   });
+
+  for (const where of ['threads', 'the main thread']) {
+    it(`pace the collections for the large messages that a server reads on ${where}`, async (t) => {
+      const { mock } = t.mock.method(CollectionPacer.prototype, 'count');
+      const plain = new GrpcTransport();
+      const options = { host: HOST, port: 0, tls: undefined, limits };
+      const server = (where === 'threads' ? transport : plain).createServer(options);
+      const { path, service, listener } = capture();
+      server.addService(service);
+      await server.listen();
+      const channel = plain.createChannel(`${HOST}:${server.address.port}`, options);
+      const { stream } = open(channel, path);
+      for (const length of [1_000, 200_000]) stream.send(new Uint8Array(length));
+      await listener.until(() => listener.messages.length === 2);
+      channel.close(0);
+      await server.close(0);
+      assert.deepEqual(
+        mock.calls.flatMap((one) => one.arguments),
+        [200_000],
+      );
+    });
+  }
 
   it('accept new certificates at both ends', async () => {
     const old = slot(createCertificateAuthority('old'));
