@@ -22,7 +22,7 @@ test('a light flow gets no ballast, and a heavy one as much as the heap limit al
   const ballasts = [pacerAfter(3), pacerAfter(10), pacerAfter(500), pacerAfter(500, 256)];
   assert.deepEqual(
     ballasts.map(({ ballast }) => ballast()),
-    [0, 36, 124, 28],
+    [0, 36, 92, 28],
   );
 });
 
@@ -70,5 +70,5 @@ async function collectionsWith(count: string): Promise<number> {
 test('V8 collects about once for each batch, and more often without the pacer', async () => {
   const paced = await collectionsWith('pacer.count(2 ** 20)');
   const unpaced = await collectionsWith('');
-  assert.ok(paced <= 19 && unpaced > 19, `${paced} collections, and ${unpaced} without the pacer`);
+  assert.ok(paced <= 24 && unpaced > 24, `${paced} collections, and ${unpaced} without the pacer`);
 });

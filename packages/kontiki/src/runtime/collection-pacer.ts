@@ -9,7 +9,7 @@ const PIECE_BYTES = 4 * MEBIBYTE;
 /** V8 allows at least this much between two collections by itself. */
 const BATCH_BYTES_MIN = 16 * MEBIBYTE;
 /** As much garbage can wait for its collection. */
-const BATCH_BYTES_MAX = 128 * MEBIBYTE;
+const BATCH_BYTES_MAX = 96 * MEBIBYTE;
 const PERIOD_MS = 1_000;
 /** A batch is meant to last for this many periods, at the rate of the previous one. */
 const BATCH_PERIODS = 4;
