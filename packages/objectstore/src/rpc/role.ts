@@ -110,10 +110,13 @@ export interface BackupStorage {
   forgetMetadataFailure(): void;
   /** The latest backup of the metadata, with the last time at which it was found to be current. */
   latest(): Promise<LatestBackup | undefined>;
-  /** Whether every backup is readable and no later than this entry of the OM's log. */
-  clearOfLater(appliedIndex: number): Promise<boolean>;
+  /**
+   * Whether every backup is readable and no later than the OM's last entry. `readApplied` is called
+   * while no round runs, since a round in between would store a backup that only seems later.
+   */
+  clearOfLater(readApplied: () => Promise<number>): Promise<boolean>;
   /** Takes later backups out of the rotation, and keeps unreadable ones for another comparison. */
-  keepLater(appliedIndex: number): Promise<void>;
+  keepLater(readApplied: () => Promise<number>): Promise<void>;
   /** Begins to read all backups. A damaged one makes the next round write a new one. */
   requestScrub(): void;
   /** The paths of the backups from before a restore. */

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { eventually } from 'kontiki/testing';
 import { inProcessCluster, WAIT_MS } from '../../node/test/cluster.test-support.js';
 import { chooseSource, chooseTargets } from './backup-placement.js';
+import { DiskBackups } from './disk-backups.js';
 
 const UNSCHEDULED = { om: { settings: { backupIntervalMs: 0 } } };
 
@@ -89,4 +90,23 @@ test('status warns from a rotation of the master key until the next backup (O-97
   await eventually('the warning', warns, WAIT_MS);
   await admin.backUpToDisks();
   assert.equal(await warns(), false);
+});
+
+test("a round that overtakes a startup's comparison does not count as later (O-30d)", async (t) => {
+  const { prototype } = DiskBackups;
+  const { keepLater } = prototype;
+  // A disk that cannot be listed makes a startup compare for a second time.
+  t.mock.method(prototype, 'clearOfLater', async () => false);
+  const { mock } = t.mock.method(prototype, 'keepLater', async () => undefined);
+  await using cluster = await inProcessCluster(1, UNSCHEDULED);
+  const { client } = await cluster.start(0);
+  await client.createVolume('newer');
+  await client.admin.backUpToDisks();
+  const delayed = mock.calls[0] ?? assert.fail('the startup has compared nothing');
+  await keepLater.apply(delayed.this, delayed.arguments);
+  const names = await readdir(`${cluster.directoryOf(0)}/blocks/backups`);
+  assert.deepEqual(
+    names.toSorted().map((name) => name.split('.').at(-1)),
+    ['backup', 'backup'],
+  );
 });

@@ -117,8 +117,9 @@ export class DiskBackups implements BackupStorage {
     };
   }
 
-  clearOfLater(appliedIndex: number): Promise<boolean> {
+  clearOfLater(readApplied: () => Promise<number>): Promise<boolean> {
     return this.#order.run(async () => {
+      const appliedIndex = await readApplied();
       const { listing } = await this.#listEach();
       const outcome = await this.#comparison.compare(listing, appliedIndex);
       const isClear = outcome.later.length + outcome.uncompared.size === 0;
@@ -127,8 +128,8 @@ export class DiskBackups implements BackupStorage {
     });
   }
 
-  async keepLater(appliedIndex: number): Promise<void> {
-    await this.#order.run(() => this.#keepLater(appliedIndex));
+  async keepLater(readApplied: () => Promise<number>): Promise<void> {
+    await this.#order.run(async () => await this.#keepLater(await readApplied()));
   }
 
   /** Lists the disks each time, since an operator ends these findings by moving files away. */

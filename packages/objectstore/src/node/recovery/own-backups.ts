@@ -59,9 +59,9 @@ export async function keepLaterBackups(
   context: Member & Pick<BackupContext, 'backups'>,
 ): Promise<void> {
   const { backups, node } = context;
-  if (await backups.clearOfLater(await appliedAt(context, 'om', node.address))) return;
+  if (await backups.clearOfLater(() => appliedAt(context, 'om', node.address))) return;
   // In a cluster, the other members may have the entries that this one lacks.
-  await backups.keepLater(await catchUp(context, 'om'));
+  await backups.keepLater(() => catchUp(context, 'om'));
 }
 
 function ownDatabase(context: BackupContext, name: OwnDatabase['name']): OwnDatabase {
