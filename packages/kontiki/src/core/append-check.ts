@@ -19,7 +19,9 @@ export function malformation(s: CoreState, request: AppendRequest): string | und
   const first = request.entries[0];
   if (first === undefined) return undefined;
   const expected = previous === undefined ? 0 : previous.index + 1;
-  const behindSnapshot = previous === undefined && first.index === s.log.snapshotIndex + 1;
+  // A newer snapshot may have overtaken such entries. The reply then says where to continue.
+  const behindSnapshot =
+    previous === undefined && first.index > 0 && first.index <= s.log.snapshotIndex + 1;
   if (first.index !== expected && !behindSnapshot) {
     return `first entry is ${first.index} instead of ${expected}`;
   }
