@@ -72,3 +72,16 @@ test('V8 collects about once for each batch, and more often without the pacer', 
   const unpaced = await collectionsWith('');
   assert.ok(paced <= 24 && unpaced > 24, `${paced} collections, and ${unpaced} without the pacer`);
 });
+
+test('a system that refuses the ballast fails no message, and is asked again later', (t) => {
+  const { manual, pacer, ballast } = pacerAfter(10);
+  const { mock } = t.mock.method(globalThis, 'ArrayBuffer', function refuse() {
+    throw new RangeError('Array buffer allocation failed');
+  });
+  for (let n = 0; n < 100; n++) pacer.count(MEBIBYTE);
+  assert.deepEqual([ballast(), mock.callCount()], [0, 1]);
+  mock.restore();
+  manual.turn();
+  pacer.count(8 * MEBIBYTE);
+  assert.equal(ballast(), 92);
+});

@@ -56,7 +56,14 @@ export class CollectionPacer {
   #refill(): void {
     const length = Math.floor(this.#batchBytes / PIECE_BYTES);
     const piece = () => allocatePageAligned(PIECE_BYTES).buffer as ArrayBuffer;
-    this.#ballast = Array.from({ length }, piece);
+    try {
+      this.#ballast = Array.from({ length }, piece);
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw error;
+      // The system refuses the address space. V8 keeps its own pace until the next period.
+      this.#batchBytes = 0;
+      this.#owedBytes = 0;
+    }
   }
 
   /** A transfer frees the memory at once, and tells V8 so. */

@@ -18,7 +18,7 @@ export interface AppendTraffic {
 
 export type TrafficOf = (connection: AppendConnection) => AppendTraffic;
 
-/** A connection with this many unwritten bytes has a backlog. Small entries do not reach it. */
+/** A connection with this many unwritten bytes has a backlog. */
 const BACKLOG_BYTES = 256 * 1_024;
 /** Fewer samples cannot tell a lasting backlog from a single large entry. */
 const SAMPLES_MIN = 4;
@@ -62,7 +62,7 @@ export class AppendConnection {
 
   /**
    * A lasting backlog counts as saturation too, because the peer's thread may be saturated long
-   * before ours. That happens with a peer that has slower cores, or that runs Ratis.
+   * before ours. That happens with a peer that has slower cores, for example.
    */
   judgeLoad(): void {
     const { load } = this.channel;
