@@ -1,3 +1,4 @@
+import { keepCompiledCode } from '../runtime/compiled-code.js';
 import { keepHeapHeadroom } from '../runtime/heap-headroom.js';
 import { stopPretenuring } from '../runtime/pretenuring.js';
 import { boundYoungGeneration } from '../runtime/young-generation.js';
@@ -10,4 +11,5 @@ export function tuneServerProcess(): void {
   boundYoungGeneration();
   keepHeapHeadroom();
   stopPretenuring();
+  keepCompiledCode();
 }

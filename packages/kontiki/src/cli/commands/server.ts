@@ -5,6 +5,7 @@ import type { MergedSettings } from '../../config/file/merge.js';
 import type { RaftProperties } from '../../config/raft-properties.js';
 import { createGroup, type RaftGroup } from '../../protocol/group.js';
 import type { RaftGroupId } from '../../protocol/ids.js';
+import { keepCompiledCode } from '../../runtime/compiled-code.js';
 import { createDeferred } from '../../runtime/deferred.js';
 import { keepHeapHeadroom } from '../../runtime/heap-headroom.js';
 import { fileThreadWarning } from '../../runtime/vfs/file-threads.js';
@@ -136,6 +137,7 @@ async function runServer(options: ServerCommandOptions, io: ConsoleIo): Promise<
     });
     if (server.isStarted) {
       releases.push(keepHeapHeadroom());
+      keepCompiledCode();
       io.out.write(readyLine(server));
     }
     await stopped.promise;
