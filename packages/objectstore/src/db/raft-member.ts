@@ -117,8 +117,9 @@ export class RaftMember {
     return this.#roster[1];
   }
 
-  async write(message: Uint8Array): Promise<Uint8Array> {
-    return (await this.#submit(WRITE, message)).message ?? NOTHING;
+  /** Resolves when this member has applied the entry. */
+  async write(message: Uint8Array): Promise<void> {
+    await this.#submit(WRITE, message);
   }
 
   /**
@@ -194,6 +195,8 @@ export class RaftMember {
         slidingWindowEntry: undefined,
         routingTable: undefined,
         spanContext: undefined,
+        // A retry has new ids. The database recognizes it by the request id in its command.
+        isNeverRetried: true,
       }),
     );
   }

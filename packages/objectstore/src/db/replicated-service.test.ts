@@ -88,6 +88,29 @@ test('the text of parsed arguments is logged, unless the command conceals them',
   assert.ok(logged.includes('"args":"concealed"') && !logged.includes('secret'));
 });
 
+test("the leader decodes neither the arguments nor the result of a thread's command", async (t) => {
+  const { service, leads } = loneMember(t);
+  await service.start();
+  await leads;
+  // The log copies a short entry, so that it does not keep Node's pool of buffers alive.
+  for (const length of [1, 5000, 100_000]) {
+    const args = { name: 'x'.repeat(length) };
+    const parsed = { args, argsText: JSON.stringify(args), isParsed: true };
+    const request = { service: 'om', method: 'plain', requestId: randomUUID(), ...parsed };
+    assert.ok((await service.handle(request)) === args, `with ${length} characters`);
+  }
+});
+
+test('a caller on the main thread cannot change a stored result', async (t) => {
+  const { service, leads } = loneMember(t);
+  await service.start();
+  await leads;
+  const send = () =>
+    service.handle({ service: 'om', method: 'plain', args: { names: ['a'] }, requestId: 'r' });
+  (await send()).names.push('b');
+  assert.deepEqual(await send(), { names: ['a'] });
+});
+
 test('a lone member serves its commands, its queries and the calls of its group', async (t) => {
   const { service, node, failures, call, leads } = loneMember(t);
   await assert.rejects(call('echo'), /this node is not the leader of the OM/);

@@ -6,7 +6,7 @@ import type { NodeRef } from '../model/blocks.js';
 import { fromErrorRecord, messageOf, type StoreError } from '../model/errors.js';
 import type { GroupMembers } from '../rpc/api/group-api.js';
 import { upgradeNeeded } from '../rpc/api/upgrade.js';
-import { type ControlRequest, decodeJson } from '../rpc/control/control-protocol.js';
+import type { ControlRequest } from '../rpc/control/control-protocol.js';
 import { parser } from '../rpc/control/parse.js';
 import type { ArgsOf, MethodName, ResultOf } from '../rpc/control/service.js';
 import type { PeekedQuery, ServiceGroup } from '../rpc/transport.js';
@@ -215,8 +215,12 @@ export class ReplicatedService<CommandApi, QueryApi> {
       prepared,
     };
     const argsText = logged.args === request.args ? request.argsText : undefined;
-    const message = this.#machine.submitted.encode(logged, argsText);
-    const reply = decodeJson(await this.#member.write(message)) as CommandResult;
+    const submission = this.#machine.submitted.add(logged, argsText);
+    await this.#member.write(submission.entry);
+    const stored = submission.reply;
+    if (stored === undefined) throw this.#member.notLeader('the command has no result here');
+    // A caller on this thread gets objects of its own, with the values that any other would get.
+    const reply: CommandResult = request.argsText ? stored : JSON.parse(JSON.stringify(stored));
     if ('error' in reply) throw fromErrorRecord(reply.error);
     return reply.result;
   }

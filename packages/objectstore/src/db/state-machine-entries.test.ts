@@ -49,10 +49,16 @@ function setUp(t: TestContext) {
 async function apply(machine: DatabaseStateMachine, change: Partial<LoggedCommand> = {}) {
   const index = machine.lastAppliedTermIndex.index + 1;
   const logged = { version: 1, requestId: `${index}`, timeMs: 0, method: 'index', ...change };
-  const context = { logEntry: { term: 1, index }, logData: Buffer.from(JSON.stringify(logged)) };
+  const { entry } = machine.submitted.add(logged as LoggedCommand);
+  const context = {
+    logEntry: { term: 1, index },
+    logData: entry,
+    clientRequest: { message: entry },
+  };
+  machine.startTransaction(context as never);
   machine.applyTransactionSerial(context as never);
-  return JSON.parse(Buffer.from(await machine.applyTransaction(context as never)).toString())
-    .result;
+  await machine.applyTransaction(context as never);
+  return machine.submitted.find(entry).reply.result;
 }
 
 test('a snapshot is durable with the position of its last entry, command or not', async (t) => {
@@ -154,7 +160,7 @@ test("a follower installs the leader's copy only if that is ahead of its own sta
 
 test('only a command that this member submitted is logged', async (t) => {
   const machine = await setUp(t).start();
-  const own = machine.submitted.encode({} as LoggedCommand);
+  const own = machine.submitted.add({} as LoggedCommand).entry;
   const refusals = [{ message: own }, { message: Buffer.from(own) }, undefined].map((request) => {
     const context = { clientRequest: request, exception: undefined };
     machine.startTransaction(context as never);

@@ -10,7 +10,7 @@ import {
 } from 'kontiki';
 import { PREVIEW } from 'kontiki/internal';
 import { messageOf, StoreError } from '../model/errors.js';
-import { encodeJson } from '../rpc/control/control-protocol.js';
+import { decodeJson } from '../rpc/control/control-protocol.js';
 import { type CopyPage, writeCopy } from './copy.js';
 import { Database, type DatabaseOptions } from './database.js';
 import type { ServiceDefinition } from './definition.js';
@@ -30,7 +30,7 @@ import { type LogStart, logStartOf } from './log-start.js';
 import { APPLIED, PERIOD } from './positions.js';
 import { refuseIfMarked } from './rebuild.js';
 import { corruption, type DatabaseError, isCorrupt } from './records.js';
-import { SubmittedCommands } from './submitted-commands.js';
+import { type Submission, SubmittedCommands } from './submitted-commands.js';
 
 /**
  * Shows the simulator each command that a member is about to apply. The function that it returns
@@ -120,20 +120,21 @@ export class DatabaseStateMachine extends DurableStateMachine {
 
   /** Only the service logs commands, since it has checked them: not a Raft client. */
   override startTransaction(context: TransactionContext): void {
-    if (context.clientRequest !== undefined && this.submitted.has(context.clientRequest.message)) {
-      return;
-    }
+    const { clientRequest } = context;
+    context.stateMachineContext = clientRequest && this.submitted.find(clientRequest.message);
+    if (context.stateMachineContext !== undefined) return;
     context.exception = new StoreError('NotSupported', "send commands to the node's control port");
   }
 
+  /** The reply goes into the `Submission`, since only the member that has one is waited for. */
   async applyTransaction(context: TransactionContext): Promise<Uint8Array> {
     if (this.#failure !== undefined) throw this.#failure;
     this.#isApplying = true;
     try {
       await this.database.capacity();
-      const reply = await this.#apply(context);
+      await this.#apply(context);
       this.#isApplying = false;
-      return encodeJson(reply);
+      return NOTHING;
     } catch (error) {
       return this.#fail(error);
     }
@@ -144,8 +145,8 @@ export class DatabaseStateMachine extends DurableStateMachine {
     const database = this.#database;
     if (this.#isLeader || database === undefined) return;
     try {
-      const { command, logged } = this.#decode(logData);
-      void prefetch(database, command, logged);
+      const logged = decodeJson(logData) as LoggedCommand;
+      void prefetch(database, this.#commandOf(logged), logged);
     } catch (error) {
       // Its apply fails in the same way, if it is ever committed.
       this.logger.log('debug', `an entry is not prefetched: ${messageOf(error)}`);
@@ -202,9 +203,8 @@ export class DatabaseStateMachine extends DurableStateMachine {
     this.#options.onFailure(cause);
   }
 
-  #decode(logData: Uint8Array): { command: AnyCommand; logged: LoggedCommand } {
+  #commandOf(logged: LoggedCommand): AnyCommand {
     const { commands, name } = this.#options.definition;
-    const logged = this.submitted.decode(logData);
     const command = findMethod<AnyCommand>(commands, logged.method);
     if (!isKnownLevel(logged.version) || command === undefined) {
       throw new StoreError(
@@ -213,18 +213,20 @@ export class DatabaseStateMachine extends DurableStateMachine {
           'this release does not know. Upgrade this node',
       );
     }
-    return { command, logged };
+    return command;
   }
 
-  async #apply({ logEntry, logData }: TransactionContext): Promise<CommandResult> {
+  async #apply(context: TransactionContext): Promise<void> {
     const { definition, runtime } = this.#options;
-    const { command, logged } = this.#decode(logData);
-    const { term, index } = logEntry as TermIndex;
+    const submission = context.stateMachineContext as Submission | undefined;
+    const logged = submission?.logged ?? (decodeJson(context.logData) as LoggedCommand);
+    const command = this.#commandOf(logged);
+    const { term, index } = context.logEntry as TermIndex;
     this.#options.beforeCommand(index, logged.timeMs);
     const observe = runtime.observeCommand?.(definition.name, logged, this.database);
     const reply = await execute(this.database, command, logged, { term, index });
     observe?.(reply);
-    return reply;
+    if (submission !== undefined) submission.reply = reply;
   }
 
   /** The service reads the database past Raft, and must not do so after a failed apply. */

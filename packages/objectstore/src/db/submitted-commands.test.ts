@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
+import { decodeJson } from '../rpc/control/control-protocol.js';
 import { SubmittedCommands } from './submitted-commands.js';
 
 test('the member that submits a command applies what the other members decode', async () => {
@@ -12,12 +13,11 @@ test('the member that submits a command applies what the other members decode', 
       const argsText = JSON.stringify({ given, half: '\ud800' });
       const args = JSON.parse(argsText);
       const logged = { version: 5, requestId, timeMs: 7, method: 'put', args, prepared };
-      const [leader, follower] = [new SubmittedCommands(), new SubmittedCommands()];
-      const entry = leader.encode(logged, hasText ? argsText : undefined);
+      const submission = new SubmittedCommands().add(logged, hasText ? argsText : undefined);
       const expected = JSON.parse(JSON.stringify(logged));
-      assert.deepEqual(follower.decode(entry), expected);
-      assert.deepEqual(leader.decode(entry), expected);
-      assert.equal(leader.decode(entry).args === args, hasText);
+      assert.deepEqual(decodeJson(submission.entry), expected);
+      assert.deepEqual(submission.logged, hasText ? expected : undefined);
+      assert.equal(submission.logged?.args === args, hasText);
     }),
   );
 });

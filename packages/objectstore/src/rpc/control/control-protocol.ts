@@ -42,7 +42,10 @@ export interface ControlRequest {
   readonly onRead?: ((key: string | undefined) => void) | undefined;
   /** Only within a process. Another thread has checked `args` with the `parse` of the method. */
   readonly isParsed?: boolean | undefined;
-  /** Only with `isParsed`. `args` were decoded from this JSON, which a log entry can take as is. */
+  /**
+   * Only with `isParsed`. `args` were decoded from this JSON, which a log entry can take as is. The
+   * result goes back as JSON too, so it need not be a copy.
+   */
   readonly argsText?: string | undefined;
 }
 
