@@ -3,10 +3,17 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+const MODULE = new URL('./compiled-code.js', import.meta.url).href;
 
 /** Optimizes a function for objects that are garbage afterwards, and then stays idle. */
-const SERVE = `
+const THREAD = `
   const { parentPort } = require('node:worker_threads');
+  // V8 plans to shrink a heap that a full collection has found to be grown.
+  gc();
+  globalThis.kept = new Array(4_000_000).fill(0);
+  gc();
   class Request { constructor(n) { this.n = n; this.twice = 2 * n; } }
   function serve(request) { return request.n + request.twice; }
   (() => {
@@ -15,39 +22,42 @@ const SERVE = `
     %OptimizeFunctionOnNextCall(serve);
     serve(new Request(1));
   })();
-  // V8 plans to shrink a heap that has grown.
-  let garbage = Array.from({ length: 1_000_000 }, (_, n) => ({ n }));
-  garbage = undefined;
   const report = () => parentPort.postMessage(%ActiveTierIsTurbofan(serve) ? 'kept' : 'dropped');
   parentPort.on('message', report);
   report();
 `;
 
 /** V8's own times are shortened, so that the test need not wait for them. */
-function startIdleThread(t, before: string) {
-  const program = `${before}
+async function startIdleThread(t, call: string) {
+  const program = `
+    const { keepCompiledCode } = await import('${MODULE}');
     const { Worker } = await import('node:worker_threads');
-    const worker = new Worker(${JSON.stringify(SERVE)}, { eval: true, execArgv: [] });
+    ${call};
+    const worker = new Worker(${JSON.stringify(THREAD)}, { eval: true, execArgv: [] });
     worker.on('message', console.log);
     process.stdin.on('data', () => worker.postMessage('report')).on('end', process.exit);`;
   const times = ['--memory-reducer-delay-ms=100', '--gc-memory-reducer-start-delay-ms=100'];
-  const args = ['--allow-natives-syntax', ...times, '--input-type=module', '--eval', program];
-  const child = spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] });
+  const flags = ['--allow-natives-syntax', '--expose-gc', ...times, '--input-type=module'];
+  const child = spawn(process.execPath, [...flags, '--eval', program], {
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
   t.after(() => Promise.all([once(child, 'exit'), child.kill()]));
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
-  const next = async () => (await lines.next()).value;
-  return { first: next(), ask: () => child.stdin.write('?') && next() };
+  assert.equal((await lines.next()).value, 'kept');
+  return async () => {
+    child.stdin.write('?');
+    return (await lines.next()).value;
+  };
 }
 
 test('an idle thread keeps its optimized code, but only for the given time', async (t) => {
-  const module = new URL('./compiled-code.js', import.meta.url).href;
-  const keep = (ms = '') => `(await import('${module}')).keepCompiledCode(${ms});`;
-  const tuned = startIdleThread(t, keep());
-  assert.equal(await tuned.first, 'kept');
-  for (const before of ['', keep('500')]) {
-    const other = startIdleThread(t, before);
-    assert.equal(await other.first, 'kept');
-    while ((await other.ask()) === 'kept') await new Promise((done) => setTimeout(done, 200));
+  const askTuned = await startIdleThread(t, 'keepCompiledCode()');
+  for (const call of ['', 'keepCompiledCode(300)']) {
+    const ask = await startIdleThread(t, call);
+    for (let asked = 1; (await ask()) === 'kept'; asked++) {
+      assert.ok(asked < 600, 'V8 does not shrink the heap of an idle thread');
+      await sleep(100);
+    }
   }
-  assert.equal(await tuned.ask(), 'kept');
+  assert.equal(await askTuned(), 'kept');
 });

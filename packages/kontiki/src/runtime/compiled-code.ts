@@ -12,10 +12,8 @@ const KEPT_MS = 120_000;
  * costs up to twice the CPU time until V8 has compiled it again. This function makes V8 wait
  * `keptMs` instead, so the heap of an idle process still shrinks.
  *
- * Changes process-wide flags, so it is for programs, not for libraries.
+ * Changes a process-wide flag, so it is for programs, not for libraries.
  */
 export function keepCompiledCode(keptMs = KEPT_MS): void {
   setFlagsFromString(`--memory-reducer-delay-ms=${keptMs}`);
-  // A thread that has had no full collection yet waits for this time instead.
-  setFlagsFromString(`--gc-memory-reducer-start-delay-ms=${keptMs}`);
 }
