@@ -89,7 +89,7 @@ async function buildTree({ home, manifest }, sourceFolder, outFolder) {
   let generated = [];
   const isLibrary = manifest.name === 'kontiki' && sourceFolder === 'src';
   if (BUNDLED.includes(manifest.name) && sourceFolder === 'src') {
-    const { files, modules } = await bundleLibrary(home, compiled, isLibrary);
+    const { files, modules } = await bundleLibrary(home, compiled);
     const unbundled = new Set(modules);
     for (const name of listFiles(join(home, UNBUNDLED)).filter((one) => !unbundled.has(one))) {
       rmSync(join(home, UNBUNDLED, name));

@@ -113,7 +113,7 @@ function noticesOf(home, inputs) {
 }
 
 /** The code and the source map of one bundle. `input` is an input option of esbuild. */
-async function bundleOf(home, compiled, { path, modules, input, isTuned }) {
+async function bundleOf(home, compiled, { path, modules, input }) {
   const { outputFiles, metafile } = await build({
     ...input,
     absWorkingDir: home,
@@ -133,7 +133,7 @@ async function bundleOf(home, compiled, { path, modules, input, isTuned }) {
   const code = textOf('.js').replaceAll(`import("${LAZY}`, 'import("./');
   const sources = modules.map((module) => compiled.get(module).text);
   const entrySource = readFileSync(join(home, 'src', sourceOf(ENTRY)), 'utf8');
-  const body = isTuned ? withFastBindings(code, sources, entrySource) : code;
+  const body = withFastBindings(code, sources, entrySource);
   const named = body + restoredNames(code, modules, compiled);
   const shrunk = await shrink({ code: named, map: textOf('.map') });
   return { ...shrunk, notices: noticesOf(home, metafile.inputs) };
@@ -145,7 +145,6 @@ async function bundleIoThread(home, compiled) {
     path: IO_THREAD,
     modules: modulesOf(compiled, IO_THREAD),
     input: { entryPoints: [`./src/${sourceOf(IO_THREAD)}`] },
-    isTuned: true,
   });
   const options = { minifyWhitespace: true, minifySyntax: true, lineLimit: 200, target: 'es2025' };
   return (await transform(code, options)).code + notices;
@@ -154,9 +153,9 @@ async function bundleIoThread(home, compiled) {
 /**
  * Bundles the library in `home`. `compiled` has the `text`, `imports` and `exports` of each module
  * by its path below `dist`. Returns the texts of the bundle, its source map and the re-exporting
- * `modules`, by the same paths. With `isTuned`, `fast-bindings.mjs` rewrites the bundle.
+ * `modules`, by the same paths.
  */
-export async function bundleLibrary(home, compiled, isTuned = false) {
+export async function bundleLibrary(home, compiled) {
   const modules = modulesOf(compiled, ENTRY);
   // Several modules may export the same name, so the bundle numbers them: `$_0`, `$_1` and so on.
   let count = 0;
@@ -170,7 +169,7 @@ export async function bundleLibrary(home, compiled, isTuned = false) {
     .map(({ module, pairs }) => reExport(pairs, `./${sourceOf(module)}`))
     .join('');
   const input = { stdin: { contents, resolveDir: join(home, 'src') } };
-  const built = await bundleOf(home, compiled, { path: BUNDLE, modules, input, isTuned });
+  const built = await bundleOf(home, compiled, { path: BUNDLE, modules, input });
   const files = new Map([
     [BUNDLE, `${built.code}${built.notices}//# sourceMappingURL=${BUNDLE}.map\n`],
     [`${BUNDLE}.map`, built.map],

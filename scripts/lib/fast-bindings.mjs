@@ -1,10 +1,13 @@
 /**
- * Rewrites the library's bundle into forms that V8 runs faster before it has optimized them, which
- * is a server's first seconds, and much longer for code that runs once per batch. The rewrites rely
+ * Rewrites a bundle into forms that V8 runs faster before it has optimized them, which is a
+ * server's first seconds, and much longer for code that runs once per batch. The rewrites rely
  * on the layout of esbuild's output, and move no code to another line, so the source map holds.
  */
 
-/** Modules on the path of a request. Users get their objects only behind real private fields. */
+/**
+ * The library's modules on the path of a request. Users get their objects only behind real private
+ * fields. The store has none here, because plain members gained it nothing.
+ */
 const INTERNAL = [
   /^(core|storage\/log|proto\/wire)\//,
   /^server\/(division|identity|read|replication|retry-cache|shared|snapshot|telemetry|write)\//,
