@@ -14,7 +14,15 @@ import {
   threadsFor,
 } from 'kontiki/internal';
 import { installedRelease } from '../../common/release.js';
-import { END, type ThreadEvents, type ThreadHandle, type ThreadPlatform } from './platform.js';
+import {
+  batchOfMessage,
+  END,
+  messageOfBatch,
+  type ThreadEvents,
+  type ThreadHandle,
+  type ThreadMessage,
+  type ThreadPlatform,
+} from './platform.js';
 
 /** V8 would let it grow to 192 MB in each thread, and be no faster. */
 const YOUNG_GENERATION_MB = 24;
@@ -28,9 +36,13 @@ function startThread(events: ThreadEvents): ThreadHandle {
     resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB },
   });
   // A thread ends itself, and one that is stuck is left alone until it can (spec: O-111b).
-  const supervisor = new Supervisor(worker, { ...events, farewell: END });
+  const supervisor = new Supervisor(worker, {
+    onMessage: (message: ThreadMessage) => events.onMessage(batchOfMessage(message)),
+    onExit: (error) => events.onExit(error),
+    farewell: END,
+  });
   return {
-    post: (batch, moved) => worker.postMessage(batch, moved as Transferable[]),
+    post: (batch, moved) => worker.postMessage(messageOfBatch(batch), moved as Transferable[]),
     kill: () => supervisor.end(),
   };
 }

@@ -13,6 +13,15 @@ export type BusyMeter = () => number;
 /** In place of a batch: tells a worker thread to break its connections and to exit. */
 export const END = 'end';
 
+/** A batch as it crosses between worker threads. A bare text is much cheaper to clone. */
+export type ThreadMessage = Batch | string;
+
+export const messageOfBatch = (batch: Batch): ThreadMessage =>
+  batch.attachments.length === 0 ? batch.text : batch;
+
+export const batchOfMessage = (message: ThreadMessage): Batch =>
+  typeof message === 'string' ? { text: message, attachments: [] } : message;
+
 export interface ThreadEvents {
   onMessage(batch: Batch): void;
   /** The thread runs no more code, and its sockets and files are closed. */

@@ -6,7 +6,7 @@ import { installedRelease } from '../../common/release.js';
 import { StoreError } from '../../model/errors.js';
 import { machineFileSystem } from '../../rpc/file-system.js';
 import { GatewayThread } from './gateway-thread.js';
-import { END } from './platform.js';
+import { batchOfMessage, END, messageOfBatch, type ThreadMessage } from './platform.js';
 
 if (parentPort === null) throw new StoreError('Internal', 'this file is the program of a thread');
 if (workerData?.release !== installedRelease()) {
@@ -19,7 +19,7 @@ const port = parentPort;
 const thread = new GatewayThread({
   runtime: nodeRuntime(),
   fileSystem: machineFileSystem(),
-  post: (batch, moved) => port.postMessage(batch, moved as Transferable[]),
+  post: (batch, moved) => port.postMessage(messageOfBatch(batch), moved as Transferable[]),
   busy: busyMeter(),
 });
 let isEnding = false;
@@ -34,10 +34,10 @@ function endBy(exit: () => void): void {
   setImmediate(exit);
 }
 
-port.on('message', (batch) => {
+port.on('message', (message: ThreadMessage) => {
   if (isEnding) return;
-  if (batch === END) endBy(() => process.exit());
-  else thread.receive(batch);
+  if (message === END) endBy(() => process.exit());
+  else thread.receive(batchOfMessage(message));
 });
 process.once('uncaughtException', (error) =>
   endBy(() => {
