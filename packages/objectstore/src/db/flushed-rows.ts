@@ -57,7 +57,9 @@ export class FlushedRows {
 
   /** Undefined if the row must be loaded. */
   peek(state: StoredState, key: string): Change | undefined {
-    if (this.#isResident(key)) return { row: state.resident.get(key) };
+    const recalled = state.recallResident(key);
+    if (recalled !== undefined) return recalled;
+    if (this.#isResident(key)) return state.findResident(key);
     const cached = this.#cache.get(key);
     return cached !== undefined && cached.since <= state.number ? cached : undefined;
   }

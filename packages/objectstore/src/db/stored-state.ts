@@ -1,7 +1,7 @@
 import type { Timers } from 'kontiki';
 import { loopSize } from '../common/loop-size.js';
 import type { StoredPage, StoredRange, StoredSnapshot } from './engine/types.js';
-import type { Tree } from './pending.js';
+import type { Change, Tree } from './pending.js';
 import { decodeRecord } from './records.js';
 
 export interface StoredContext {
@@ -16,6 +16,8 @@ export interface StoredContext {
 /** The engine reads a batch's keys in turn, with two seeks for each, under a drive's deadline. */
 const BATCH_KEYS = loopSize(32, 2);
 const MAX_BATCHES = 3;
+/** Clients choose the names that are asked for, also those of absent rows. */
+const MAX_ASKED = loopSize(1024, 4);
 
 interface Request {
   readonly key: string;
@@ -30,6 +32,8 @@ export class StoredState {
   readonly resident: Tree<unknown>;
   readonly #context: StoredContext;
   readonly #snapshot: StoredSnapshot;
+  /** The resident rows that were asked for lately, since all requests need the same few. */
+  readonly #asked = new Map<string, Change>();
   readonly #waiting: Request[] = [];
   #batches = 0;
   #users = 1;
@@ -54,6 +58,19 @@ export class StoredState {
 
   release(): void {
     if (--this.#users === 0) this.#snapshot.close().catch((error) => this.#context.failed(error));
+  }
+
+  /** What `findResident` has returned for this key, if that is still known. */
+  recallResident(key: string): Change | undefined {
+    return this.#asked.get(key);
+  }
+
+  /** The table of the key must be complete in `resident`. */
+  findResident(key: string): Change {
+    const change = { row: this.resident.get(key) };
+    if (this.#asked.size >= MAX_ASKED) this.#asked.clear();
+    this.#asked.set(key, change);
+    return change;
   }
 
   fetch(key: string): Promise<string | undefined> {

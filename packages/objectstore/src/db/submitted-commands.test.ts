@@ -16,8 +16,9 @@ test('the member that submits a command applies what the other members decode', 
       const submission = new SubmittedCommands().add(logged, hasText ? argsText : undefined);
       const expected = JSON.parse(JSON.stringify(logged));
       assert.deepEqual(decodeJson(submission.entry), expected);
-      assert.deepEqual(submission.logged, hasText ? expected : undefined);
-      assert.equal(submission.logged?.args === args, hasText);
+      const isKept = hasText && prepared === undefined;
+      assert.deepEqual(submission.logged, isKept ? { ...expected, prepared } : undefined);
+      assert.equal(submission.logged?.args === args, isKept);
     }),
   );
 });

@@ -37,7 +37,8 @@ function submissionOf(logged: LoggedCommand, argsText: string | undefined): Subm
   const head = JSON.stringify({ ...logged, args: undefined });
   return {
     entry: Buffer.from(`${head.slice(0, -1)},"args":${argsText}}`),
-    logged: Object.assign(JSON.parse(head), { args: logged.args }),
+    // Only JSON itself says what remains of a prepared value.
+    logged: logged.prepared === undefined ? logged : undefined,
     reply: undefined,
   };
 }

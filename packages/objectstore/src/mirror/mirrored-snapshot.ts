@@ -46,16 +46,11 @@ export class MirroredSnapshot implements StoredSnapshot {
     return this;
   }
 
-  async getMany(keys: readonly string[]): Promise<(string | undefined)[]> {
+  getMany(keys: readonly string[]): Promise<(string | undefined)[]> {
     const turns = keys.map((key) => this.#turnOf(key));
-    const reads = [...new Set(turns)].map(async (turn) => {
-      const own = keys.filter((_, n) => turns[n] === turn);
-      const records = await this.#read(turn, ({ drive }, one) => drive.run(() => one.getMany(own)));
-      return [turn, records.values()] as const;
-    });
-    await allFinished(reads);
-    const found = new Map(await Promise.all(reads));
-    return turns.map((turn) => found.get(turn)?.next().value);
+    const [first = 0] = turns;
+    const isOfOneCopy = turns.every((turn) => turn === first);
+    return isOfOneCopy ? this.#getFrom(first, keys) : this.#getDivided(turns, keys);
   }
 
   scan(range: StoredRange, count: number): Promise<StoredPage> {
@@ -81,6 +76,20 @@ export class MirroredSnapshot implements StoredSnapshot {
       return void closed.catch((error) => this.#copies.drop(place, error));
     });
     await Promise.all(closes);
+  }
+
+  #getFrom(turn: number, keys: readonly string[]): Promise<(string | undefined)[]> {
+    return this.#read(turn, ({ drive }, one) => drive.run(() => one.getMany(keys)));
+  }
+
+  async #getDivided(turns: readonly number[], keys: readonly string[]) {
+    const reads = [...new Set(turns)].map(async (turn) => {
+      const own = keys.filter((_, n) => turns[n] === turn);
+      return [turn, (await this.#getFrom(turn, own)).values()] as const;
+    });
+    await allFinished(reads);
+    const found = new Map(await Promise.all(reads));
+    return turns.map((turn) => found.get(turn)?.next().value);
   }
 
   #snapshotIn(place: Place): StoredSnapshot | undefined {

@@ -1,6 +1,7 @@
 /** Writes single keys. */
 
 import * as v from 'valibot';
+import { numberKey } from '../../db/keys.js';
 import { readEach } from '../../db/load-many.js';
 import { isPublicGrant, withGrants } from '../../model/access/acl.js';
 import { StoreError } from '../../model/errors.js';
@@ -9,7 +10,7 @@ import type { KeyAttributes, ObjectChecksum } from '../../model/namespace.js';
 import type { Protection, WriteIntent, WrittenData } from '../../rpc/api/om-api.js';
 import { count } from '../../rpc/control/parse.js';
 import { targetOf } from '../snapshots/paths.js';
-import { commitData, discardData, openKeyOf } from '../state/allocations.js';
+import { commitData, discardData } from '../state/allocations.js';
 import { requireBucket, requireRevision, withinQuota } from '../state/buckets.js';
 import { checkDefaultEncryption, cipherOfCopy, concealCipher, sizeOf } from '../state/ciphers.js';
 import { retainContent } from '../state/content.js';
@@ -30,6 +31,7 @@ import { quoted } from '../state/limits.js';
 import { lockedError, protectionOf } from '../state/locks.js';
 import { noteRights } from '../state/noted-rights.js';
 import { prefetchCommit, prefetchVersions } from '../state/prefetch.js';
+import { OPEN_KEYS } from '../state/tables.js';
 import { updateVersion, versionIdOf } from '../state/versions.js';
 import { compact } from './attributes.js';
 import { makeDirectory } from './directories.js';
@@ -91,7 +93,9 @@ const commitKey: PreparedCommand<'commitKey', undefined> = {
   }),
   prefetch: prefetchCommit,
   async apply(tx, given, { timeMs, level }) {
-    const { intent, parentId, synced } = (await openKeyOf(tx, given.data)) ?? {};
+    const { openId } = given.data;
+    const open = openId === undefined ? undefined : await tx.load(OPEN_KEYS, numberKey(openId));
+    const { intent, parentId, synced } = open ?? {};
     const args = withIntent(given, intent);
     const { key, data, owner, etag, lock, cipher, conditions } = args;
     const target = [args.volume, args.bucket, key];

@@ -51,13 +51,6 @@ export function createOpenKey(
   return openId;
 }
 
-export async function openKeyOf(
-  tx: Transaction,
-  { openId }: WrittenData,
-): Promise<OpenKeyRow | undefined> {
-  return openId === undefined ? undefined : await tx.load(OPEN_KEYS, numberKey(openId));
-}
-
 /** Adds blocks to an open key, and renews it. */
 export async function extendOpenKey(
   tx: Transaction,

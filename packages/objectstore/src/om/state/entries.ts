@@ -25,14 +25,11 @@ export interface Slot {
 }
 
 /** Undefined if a parent is missing. A path that ends with a slash finds only a directory. */
-export async function findSlot(
-  reader: Reader,
-  bucket: Bucket,
-  key: string,
-): Promise<Slot | undefined> {
-  if (!namesDirectory(bucket, key)) return await walk(reader, bucket, key, () => undefined);
-  const slot = await walk(reader, bucket, key.slice(0, -1), () => undefined);
-  return slot?.row?.kind === 'directory' ? slot : undefined;
+export function findSlot(reader: Reader, bucket: Bucket, key: string): Promise<Slot | undefined> {
+  if (!namesDirectory(bucket, key)) return walk(reader, bucket, key, () => undefined);
+  return walk(reader, bucket, key.slice(0, -1), () => undefined).then((slot) =>
+    slot?.row?.kind === 'directory' ? slot : undefined,
+  );
 }
 
 export function namesDirectory(bucket: Bucket, key: string): boolean {

@@ -16,6 +16,8 @@ interface Layout extends ListIndex {
 
 type Parts = PartRun & { readonly parts: readonly PartInfo[] };
 
+const OF_ONE_BLOCK = { partCount: 0, blocksOffset: 0, partsOffset: 0, partsStoredOffset: 0 };
+
 /** Content without an index is short, or from 0.1.0, and counts as one page. */
 async function layoutOf(reader: Reader, { data }: KeyRow): Promise<Layout> {
   const index =
@@ -45,9 +47,13 @@ export async function extentOf(
 ): Promise<Pick<FoundKey, 'blocks' | 'parts' | 'extent'>> {
   const { partNumber } = selection;
   if (!withBlocks && partNumber === undefined) return { blocks: [] };
+  let [start, end] = rangeOf(row.size, selection);
+  if (typeof row.data === 'object' && withBlocks && start < end) {
+    // Most objects have one block, which has any range of them.
+    return { blocks: [blockRefOf(row.data)], extent: OF_ONE_BLOCK };
+  }
   const layout = await layoutOf(reader, row);
   const { partCount } = layout;
-  let [start, end] = rangeOf(row.size, selection);
   let run: Parts | undefined;
   if (partCount > 0 && partNumber !== undefined) {
     run = await partAt(layout, partNumber - 1);
