@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 
 const MODULE = new URL('./compiled-code.js', import.meta.url).href;
 
@@ -60,4 +61,29 @@ test('an idle thread keeps its optimized code, but only for the given time', asy
     }
   }
   assert.equal(await askTuned(), 'kept');
+});
+
+/** Prints the calls after which V8's best compiler has optimized a function. */
+const COUNT_CALLS = `
+  function serve(request) { return request.n * 2 + request.n % 3; }
+  function count() {
+    let calls = 0;
+    while (!%ActiveTierIsTurbofan(serve)) serve({ n: calls++ });
+    return calls;
+  }
+  %NeverOptimizeFunction(count);
+  console.log(count());
+`;
+
+test('a function is fully optimized after less than a quarter of the usual calls', async () => {
+  const callsAfter = async (call: string) => {
+    const program = `const { optimizeSooner } = await import('${MODULE}'); ${call}; ${COUNT_CALLS}`;
+    const flags = ['--allow-natives-syntax', '--no-concurrent-recompilation'];
+    const args = [...flags, '--input-type=module', '--eval', program];
+    const { stdout, stderr } = await promisify(execFile)(process.execPath, args);
+    assert.equal(stderr, '');
+    return Number(stdout);
+  };
+  const [usual, sooner] = [await callsAfter(''), await callsAfter('optimizeSooner()')];
+  assert.ok(sooner < usual / 4, `${sooner} calls against ${usual}`);
 });
