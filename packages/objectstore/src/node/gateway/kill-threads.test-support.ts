@@ -8,7 +8,7 @@
 import { randomInt } from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
 import threads, { type Worker } from 'node:worker_threads';
-import { END } from './platform.js';
+import { batchOfMessage, END, type ThreadMessage } from './platform.js';
 
 const serving = new Set<Worker>();
 
@@ -23,9 +23,9 @@ function kill(worker: Worker): void {
 function watch(worker: Worker): void {
   const lifeMs = Number(process.env['KONTIKI_TEST_THREAD_LIFE_MS'] ?? 0);
   worker.once('exit', () => serving.delete(worker));
-  worker.on('message', function onMessage({ text }: { text: string }) {
+  worker.on('message', function onMessage(message: ThreadMessage) {
     // Only a thread that has started is asked for its load.
-    if (!text.includes('"busy":')) return;
+    if (!batchOfMessage(message).text.includes('"busy":')) return;
     worker.off('message', onMessage);
     serving.add(worker);
     console.error('thread killer: a new one serves');
