@@ -11,7 +11,7 @@ const CALLS_BEFORE_TURBOFAN = 750;
 /**
  * Makes V8's best compiler take a function after 750 calls instead of about 16,000. A request
  * passes through hundreds of functions that each run once, and every thread compiles them for
- * itself. With V8's own number, eight threads are still slow after 100,000 requests.
+ * itself. With V8's own number, eight threads together need over 100,000 requests to warm up.
  */
 export function optimizeSooner(): void {
   setFlagsFromString(`--invocation-count-for-turbofan=${CALLS_BEFORE_TURBOFAN}`);
