@@ -21,17 +21,13 @@ export { isMisrouted, misroutedError } from '../protocol/misrouting.js';
 export { dial, learnName } from '../rpc/dial.js';
 export { MessagePool } from '../rpc/message-pool.js';
 export { ReplaceableChannel } from '../rpc/replaceable-channel.js';
-export {
-  canHandOver,
-  canShareSockets,
-  copySocketHandle,
-  type SocketHandle,
-} from '../rpc/threads/accepting.js';
+export { canShareSockets, copySocketHandle, type SocketHandle } from '../rpc/threads/accepting.js';
 export {
   declineSharedPool,
   replaceSharedPool,
   sharedPool,
 } from '../rpc/threads/elastic/elastic-pool.js';
+export { canHandOver, postSocket } from '../rpc/threads/hand-over.js';
 export { ThreadedTransport } from '../rpc/threads/index.js';
 export { isRetainedBy } from '../rpc/threads/server-stream.js';
 export { isAnyThreadStuck, Supervisor, startWorker } from '../rpc/threads/supervisor.js';

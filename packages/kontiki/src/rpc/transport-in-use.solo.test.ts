@@ -4,7 +4,8 @@ import { NULL_LOGGER } from '../common/logger.js';
 import { RaftProperties } from '../config/raft-properties.js';
 import { nodeRuntime } from '../runtime/node-runtime.js';
 import { TEST_LIMITS as limits } from './conformance/harness.test-support.js';
-import { canHandOver, canShareSockets } from './threads/accepting.js';
+import { canShareSockets } from './threads/accepting.js';
+import { canHandOver } from './threads/hand-over.js';
 import { transportInUse } from './transport-in-use.js';
 
 /** The tests see a machine with eight cores. */

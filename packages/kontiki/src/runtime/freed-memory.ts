@@ -1,10 +1,10 @@
 /** Returns the memory of a burst to the system, once the threads that served it have ended. */
 import { once } from 'node:events';
-import { isBuiltin } from 'node:module';
 import { Worker } from 'node:worker_threads';
 import { messageOf } from '../common/errors.js';
 import type { Logger } from '../common/logger.js';
 import type { Timer, Timers } from '../common/runtime.js';
+import { mayCallC } from './foreign-functions.js';
 
 /** V8 begins a collection when buffers have grown by 64 MiB since the last one. */
 const PRESSURE_BYTES = 128 * 1_024 * 1_024;
@@ -45,8 +45,7 @@ export function askForCollection(): void {
  */
 export async function trimNativeHeap(): Promise<void> {
   // The thread does not inherit Node's options, so the user's choice is checked here.
-  const isAllowed = isBuiltin('node:ffi') && process.permission?.has('ffi') !== false;
-  if (process.platform !== 'linux' || !isAllowed) return;
+  if (process.platform !== 'linux' || !mayCallC()) return;
   const execArgv = ['--disable-warning=ExperimentalWarning'];
   await once(new Worker(TRIMMER, { name: 'trim', eval: true, execArgv, env: {} }), 'exit');
 }

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readdirSync, readlinkSync } from 'node:fs';
 import { connect } from 'node:http2';
@@ -11,7 +12,8 @@ import { bytes, call, ECHO, open, TEST_LIMITS } from '../conformance/harness.tes
 import { GrpcTransport } from '../grpc/transport.js';
 import { ListenError } from '../listen-error.js';
 import { type RpcChannel, type ServerOptions, StatusCode } from '../transport.js';
-import { type Accepting, canHandOver, canSharePorts, canShareSockets } from './accepting.js';
+import { type Accepting, canSharePorts, canShareSockets } from './accepting.js';
+import { canHandOver } from './hand-over.js';
 import { createWorker, ThreadLink } from './thread-link.js';
 import { mortalTransport } from './threads.test-support.js';
 import { ThreadedTransport } from './transport.js';
@@ -29,12 +31,13 @@ const WAYS: Readonly<Record<Accepting, boolean>> = {
 
 const DESCRIPTORS = '/proc/self/fd';
 const HAS_PROC = existsSync(DESCRIPTORS);
+const WITH_PROC = { skip: !HAS_PROC && 'needs /proc' };
 
-/** The targets of this process's file descriptors. */
-function openFiles(): string[] {
-  return readdirSync(DESCRIPTORS).flatMap((descriptor) => {
+/** The targets of a process's file descriptors. */
+function openFiles(folder = DESCRIPTORS): string[] {
+  return readdirSync(folder).flatMap((descriptor) => {
     try {
-      return [readlinkSync(`${DESCRIPTORS}/${descriptor}`)];
+      return [readlinkSync(`${folder}/${descriptor}`)];
     } catch {
       return []; // closed meanwhile
     }
@@ -100,6 +103,20 @@ for (const [accepting, isPossible] of Object.entries(WAYS) as [Accepting, boolea
       await Promise.all(THREADS.map(served.kill));
       assert.equal(await isAlive(), false);
       await echoing(served.channel());
+    });
+
+    it('leave no connection to a child process, which would keep it open', WITH_PROC, async (t) => {
+      await using served = await serve(accepting);
+      await echoing(served.channel());
+      const child = spawn('sleep', ['60'], { stdio: 'ignore' });
+      t.after(() => child.kill());
+      await once(child, 'spawn');
+      const inherited = openFiles(`/proc/${child.pid}/fd`);
+      assert.ok(inherited.includes('/dev/null'));
+      assert.deepEqual(
+        inherited.filter((file) => file.startsWith('socket:')),
+        [],
+      );
     });
 
     it('keep their port from others, until they close', async () => {

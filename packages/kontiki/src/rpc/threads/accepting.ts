@@ -1,5 +1,6 @@
-import { createServer, Socket } from 'node:net';
+import { createServer } from 'node:net';
 import { ListenError } from '../listen-error.js';
+import { canHandOver } from './hand-over.js';
 
 /**
  * How connections reach the threads of a server:
@@ -38,13 +39,6 @@ export async function copySocketHandle(
 ): Promise<SocketHandle> {
   const { copyIdleSocket } = await import('./worker/socket-copy.js');
   return await copyIdleSocket(descriptor, port, backlog);
-}
-
-/** Whether a socket can be posted to another thread: from Node 26.6 on, and not on Windows. */
-export function canHandOver(): boolean {
-  const isTransfer = ({ description }: symbol) => description === 'messaging_transfer_symbol';
-  const isKnown = Object.getOwnPropertySymbols(Socket.prototype).some(isTransfer);
-  return isKnown && process.platform !== 'win32';
 }
 
 /** Systems where several sockets of one port share its connections. */

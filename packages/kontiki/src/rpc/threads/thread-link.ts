@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import type { Transferable, Worker } from 'node:worker_threads';
+import type { Worker } from 'node:worker_threads';
 import { Loan } from '../../common/loans.js';
 import { LOG_LEVELS, type Logger, type LogLevel } from '../../common/logger.js';
 import type { Runtime, Timer } from '../../common/runtime.js';
@@ -7,6 +7,7 @@ import { collectionPacer } from '../../runtime/collection-pacer.js';
 import { ConnectionError } from '../grpc/errors.js';
 import { Received } from './backlog.js';
 import { type Guarded, guard, unguard } from './exit-guard.js';
+import { postSocket } from './hand-over.js';
 import { Outbox } from './outbox.js';
 import { unpackError } from './packed-errors.js';
 import { PacketReader } from './packets.js';
@@ -216,8 +217,7 @@ export class ThreadLink implements Guarded {
   handOver(server: number, socket: Socket, address: string): void {
     this.outbox.flush();
     const batch: Batch<ToThreadRecord> = [[[ToThread.ADOPT, server, socket, address]], []];
-    // Node's types do not list a socket among what can be transferred.
-    this.#worker.postMessage(batch, [socket as unknown as Transferable]);
+    postSocket(this.#worker, batch, socket);
   }
 
   abort(): Int32Array {

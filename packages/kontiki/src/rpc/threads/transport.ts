@@ -11,12 +11,13 @@ import type {
   RpcTransport,
   ServerOptions,
 } from '../transport.js';
-import { type Accepting, bestAccepting, canHandOver, canShareSockets } from './accepting.js';
+import { type Accepting, bestAccepting, canShareSockets } from './accepting.js';
 import { ThreadChannel } from './channel.js';
 import type { ElasticPool } from './elastic/elastic-pool.js';
 import { MovableChannel } from './elastic/movable-channel.js';
 import { MovableServer } from './elastic/movable-server.js';
 import type { MovableContext, PoolMember } from './elastic/pool-member.js';
+import { canHandOver } from './hand-over.js';
 import { ThreadServer } from './server.js';
 import { SlabPool } from './slab-pool.js';
 import { ThreadGroup } from './thread-group.js';

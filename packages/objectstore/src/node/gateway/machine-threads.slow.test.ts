@@ -1,4 +1,6 @@
 import { deepEqual, equal } from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { syncBuiltinESMExports } from 'node:module';
 import { describe, it, type TestContext } from 'node:test';
 import threads, { type WorkerOptions } from 'node:worker_threads';
@@ -72,5 +74,18 @@ describe('gateway threads that are stuck in a request', { skip: !hasThreads }, (
     await eventually('their end', () => !isAnyThreadStuck());
     await eventually('a successor', async () => (await metric('threads')) === 1);
     equal(terminate.mock.callCount(), 0);
+  });
+});
+
+describe('a gateway thread that dies', { skip: !hasThreads }, () => {
+  it('ends its connections, although a child process began after them (O-111d)', async (t) => {
+    await using store = await startThreadedNode({ settings: { minThreads: 1 } });
+    using wire = await store.client.wire('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n');
+    await eventually('the reply', () => wire.received !== '');
+    const child = spawn('sleep', ['600'], { stdio: 'ignore' });
+    t.after(() => child.kill());
+    await once(child, 'spawn');
+    for (const thread of store.threads) thread.kill();
+    await eventually('the end of the connection', () => wire.socket.closed);
   });
 });

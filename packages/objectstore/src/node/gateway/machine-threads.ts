@@ -1,4 +1,5 @@
 /** Gateway threads as Node's worker threads. */
+import { Socket } from 'node:net';
 import type { Transferable } from 'node:worker_threads';
 import { nodeRuntime } from 'kontiki';
 import {
@@ -8,6 +9,7 @@ import {
   FreedMemory,
   type Means,
   machineMeans,
+  postSocket,
   Supervisor,
   spareCoresMeter,
   startWorker,
@@ -42,7 +44,11 @@ function startThread(events: ThreadEvents): ThreadHandle {
     farewell: END,
   });
   return {
-    post: (batch, moved) => worker.postMessage(messageOfBatch(batch), moved as Transferable[]),
+    post(batch, moved) {
+      const message = messageOfBatch(batch);
+      if (moved[0] instanceof Socket) postSocket(worker, message, moved[0]);
+      else worker.postMessage(message, moved as Transferable[]);
+    },
     kill: () => supervisor.end(),
   };
 }

@@ -9,7 +9,8 @@ import { eventually } from '../../../testing/eventually.js';
 import { TEST_LIMITS } from '../../conformance/harness.test-support.js';
 import { GrpcTransport } from '../../grpc/transport.js';
 import { OK_STATUS, type RpcChannel, type RpcServer, type RpcTransport } from '../../transport.js';
-import { canHandOver, canShareSockets } from '../accepting.js';
+import { canShareSockets } from '../accepting.js';
+import { canHandOver } from '../hand-over.js';
 import { testPool } from './pool.test-support.js';
 import type { PoolMember } from './pool-member.js';
 

@@ -1,6 +1,7 @@
 /**
- * Before Node 26.6, each thread gets its copy of a listening socket through a child process. While
- * Linux forks that child, it copies the page tables, and all threads of this process stand still.
+ * Without a hand-over, each thread gets its copy of a listening socket through a child process.
+ * While Linux forks that child, it copies the page tables, and all threads of this process stand
+ * still.
  */
 import { toError } from '../../../common/errors.js';
 import type { MovableContext } from './pool-member.js';

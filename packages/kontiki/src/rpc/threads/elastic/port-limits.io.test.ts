@@ -6,7 +6,8 @@ import { eventually } from '../../../testing/eventually.js';
 import { call, OK, open, TEST_LIMITS } from '../../conformance/harness.test-support.js';
 import { GrpcTransport } from '../../grpc/transport.js';
 import type { RpcChannel, RpcStatus, ServerOptions, ServerStream } from '../../transport.js';
-import { canHandOver, canShareSockets } from '../accepting.js';
+import { canShareSockets } from '../accepting.js';
+import { canHandOver } from '../hand-over.js';
 import { testPool } from './pool.test-support.js';
 
 const KIB = 1_024;
