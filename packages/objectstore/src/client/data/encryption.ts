@@ -87,9 +87,11 @@ class SegmentWriter {
   }
 }
 
-/** Where the stored bytes of a large upload go. */
+/** Where the stored bytes of an upload go. */
 export interface EncryptedOutput {
   readonly buffers: Lender;
+  /** The size of each buffer. Default: `SLAB_BYTES`. */
+  readonly slabBytes?: number | undefined;
   /** The source may pause after each multiple of so many bytes, which is one of a segment. */
   readonly pausesEvery?: number | undefined;
 }
@@ -105,7 +107,7 @@ export async function* encrypt(
   output?: EncryptedOutput,
 ): AsyncGenerator<Uint8Array> {
   const segments = new SegmentWriter(encryption, random);
-  using slabs = output && new Slabs(output.buffers);
+  using slabs = output && new Slabs(output.buffers, output.slabBytes);
   const gather = (stored: Uint8Array[], isPause: boolean): Iterable<Uint8Array> => {
     if (slabs === undefined) return stored;
     for (const bytes of stored) {

@@ -37,10 +37,11 @@ type Request = readonly [method: string, target: string, options?: Options];
 
 const times = <Item>(count: number, make: (n: number) => Item): Item[] =>
   Array.from({ length: count }, (_, n) => make(n));
-const put = (key: string, bytes: number): Request => [
+const ENCRYPTED = { 'x-amz-server-side-encryption': 'AES256' };
+const put = (key: string, bytes: number, headers = {}): Request => [
   'PUT',
   `/bucket/${key}`,
-  { body: Buffer.alloc(bytes) },
+  { body: Buffer.alloc(bytes), headers },
 ];
 
 function deletion(keys: readonly string[]): Request {
@@ -68,6 +69,7 @@ const WORK: Readonly<Record<string, (round: number) => Request[]>> = {
   'PUT, 4 KiB': (round) => [put(`tiny-${round}`, 4 * KIB)],
   'PUT, 20 KiB': (round) => [put(`small-${round}`, 20 * KIB)],
   'PUT, 1 MiB': (round) => [put(`large-${round}`, 1024 * KIB)],
+  'PUT, 1 MiB, SSE-S3': (round) => [put(`secret-${round}`, 1024 * KIB, ENCRYPTED)],
   [`${GROUP} PUTs, 1 KiB`]: (round) => times(GROUP, (n) => put(`many-${round}-${n}`, KIB)),
 };
 
@@ -143,6 +145,7 @@ for (const [name, { diskCount, minThreads }] of Object.entries(NODES)) {
         directory: join(root, 'node'),
         port: ports.port,
         buckets: ['bucket'],
+        masterKeys: [Buffer.alloc(32, 1).toString('base64')],
         ...(diskCount > 0 && { disks: times(diskCount, (n) => join(root, `disk${n}`)) }),
         ...(diskCount > 0 && { redundancy: 'rs-2-2' }),
         s3: { port: 0, settings: { minThreads } },

@@ -95,7 +95,9 @@ async function storeWhole<Result>(
       md5.update(bytes);
     }
     const write = async (isInline: boolean): Promise<Result> => {
-      const stored = encrypted(call, bytes, options);
+      // Ciphertext outside the pool would cost a full garbage collection for every 64 MB.
+      const output = { buffers: services.slabs, slabBytes: storedSizeOf(bytes.length) };
+      const stored = encrypted(call, bytes, options, isTiny ? undefined : output);
       const data = await (isInline ? inlineDataOf(stored) : writeData(call, stored, {}));
       if (md5 !== undefined) digests.MD5 ??= await md5.digest();
       return await finish(call, { data, digests }, options, commit);

@@ -159,8 +159,10 @@ export function describeGateway(store: TestStore): void {
     it('keeps the bytes of uploads, copies and downloads while buffers are reused', async (t) => {
       const returned = overwriteReturnedBuffers(t);
       const b = await store.bucket();
-      const roundTrip = async (n: number) => {
-        const body = randomBytes(5 * MIB + n * 300_000);
+      const large = [0, 1, 2, 3].map((n) => 5 * MIB + n * 300_000);
+      const whole = [16_385, 65_536, 65_537, MIB - 1, MIB].flatMap((size) => [size, size]);
+      const roundTrip = async (size: number, n: number) => {
+        const body = randomBytes(size);
         const cipher = n % 2 === 1 ? { 'x-amz-server-side-encryption': 'AES256' } : {};
         await alice.expect(200, `PUT ${b}/${n}`, { body, headers: cipher });
         const source = { 'x-amz-copy-source': `${b}/${n}`, 'x-amz-checksum-algorithm': 'SHA256' };
@@ -170,7 +172,7 @@ export function describeGateway(store: TestStore): void {
         assert.ok(copied.text.includes(digest('md5', body)));
         assert.ok(body.equals((await alice.get(`${b}/copy${n}`)).bytes));
       };
-      await Promise.all([0, 1, 2, 3].map(roundTrip));
+      await Promise.all([...large, ...whole].map(roundTrip));
       // Another thread's buffers are out of reach. `node/gateway/threads.slow.test.ts` covers them.
       assert.ok(store.isThreaded || returned.count > 30, `${returned.count} buffers were reused`);
     });
