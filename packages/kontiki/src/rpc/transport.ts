@@ -175,8 +175,9 @@ export interface CallOptions {
   readonly timeoutMs?: number;
   readonly metadata?: Metadata;
   /**
-   * `GrpcChannel` only: replies of more than 64 KiB arrive in buffers of this pool. The listener
-   * releases the `loanOf` each when it is done with it.
+   * gRPC only: replies of more than 64 KiB arrive in buffers of this pool. On an I/O thread they
+   * arrive in that thread's shared buffers instead. The listener releases the `loanOf` each reply
+   * when it is done with the reply.
    */
   readonly pool?: MessagePool;
 }

@@ -158,7 +158,8 @@ export class ThreadChannel implements RpcChannel, ThreadEnd {
     const deadlineMs = timeoutMs === undefined ? undefined : clock.nowMs() + timeoutMs;
     const { link, id: channelId } = this.#attach();
     const origin = { link, channelId, limits: this.#options.limits, timers };
-    return new ThreadClientStream(origin, path, listener, { deadlineMs, metadata, isCall });
+    const ofStream = { deadlineMs, metadata, isCall, isLending: options.pool !== undefined };
+    return new ThreadClientStream(origin, path, listener, ofStream);
   }
 
   #attach(): Placement {

@@ -121,6 +121,8 @@ export interface StreamOptions {
   readonly metadata: Metadata | undefined;
   /** Whether the stream uses the connection for unary calls. */
   readonly isCall: boolean;
+  /** Whether large replies arrive in lent buffers of the thread. */
+  readonly isLending: boolean;
 }
 
 export interface ListenOptions {

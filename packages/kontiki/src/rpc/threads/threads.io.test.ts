@@ -9,6 +9,7 @@ import { loanOf } from '../../common/loans.js';
 import type { LogLevel } from '../../common/logger.js';
 import { createCertificateAuthority } from '../../runtime/certificates.js';
 import { CollectionPacer } from '../../runtime/collection-pacer.js';
+import { nodeRuntime } from '../../runtime/node-runtime.js';
 import { findFreePorts } from '../../testing/process/free-ports.js';
 import {
   bytes,
@@ -20,7 +21,8 @@ import {
 } from '../conformance/harness.test-support.js';
 import { GrpcTransport } from '../grpc/transport.js';
 import { ListenError } from '../listen-error.js';
-import { type ServerStream, StatusCode, type TlsOptions } from '../transport.js';
+import { MessagePool } from '../message-pool.js';
+import { type CallOptions, type ServerStream, StatusCode, type TlsOptions } from '../transport.js';
 import { ThreadChannel } from './channel.js';
 import { ThreadServer } from './server.js';
 import { mortalTransport } from './threads.test-support.js';
@@ -65,6 +67,32 @@ describe('event-loop threads', () => {
     assert.deepEqual(clients(), ['rpc-client-0', 'rpc-client-1']);
     for (const channel of channels) channel.close(0);
     await server.close(0);
+  });
+
+  it('lend large replies only to a stream that has a pool', async () => {
+    const server = transport.createServer({ host: HOST, port: 0, tls: undefined, limits });
+    server.addService(ECHO);
+    await server.listen();
+    const options = { tls: undefined, limits };
+    const channel = transport.createChannel(`${HOST}:${server.address.port}`, options);
+    const message = new Uint8Array(200_000).fill(7);
+    const echo = (ofStream: CallOptions) =>
+      new Promise<Uint8Array>((onMessage, onEnd) => {
+        channel.openStream('/test.Echo/stream', { onMessage, onEnd }, ofStream).send(message);
+      });
+    try {
+      const replies = [await echo({}), await echo({ pool: new MessagePool(nodeRuntime().timers) })];
+      assert.deepEqual(
+        replies.map((reply) => [Buffer.compare(reply, message), loanOf(reply) !== undefined]),
+        [
+          [0, false],
+          [0, true],
+        ],
+      );
+    } finally {
+      channel.close(0);
+      await server.close(0);
+    }
   });
 
   it('send large payloads unchanged while their memory is reused', async () => {

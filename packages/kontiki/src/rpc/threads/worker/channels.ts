@@ -1,6 +1,7 @@
 import type { Clock } from '../../../common/runtime.js';
 import type { GrpcChannel } from '../../grpc/channel.js';
 import type { GrpcTransport } from '../../grpc/transport.js';
+import type { MessagePool } from '../../message-pool.js';
 import type { CallOptions, ChannelState, TransportLimits } from '../../transport.js';
 import type { Outbox } from '../outbox.js';
 import {
@@ -24,6 +25,7 @@ export class ThreadChannels {
   readonly #streams: SocketStreams;
   readonly #outbox: Outbox<FromThreadRecord>;
   readonly #clock: Clock;
+  readonly #pool: MessagePool;
   readonly #channels = new Map<number, Channel>();
 
   constructor(
@@ -31,11 +33,13 @@ export class ThreadChannels {
     streams: SocketStreams,
     outbox: Outbox<FromThreadRecord>,
     clock: Clock,
+    pool: MessagePool,
   ) {
     this.#transport = transport;
     this.#streams = streams;
     this.#outbox = outbox;
     this.#clock = clock;
+    this.#pool = pool;
   }
 
   execute(record: ToThreadRecord): void {
@@ -94,8 +98,9 @@ export class ThreadChannels {
     );
   }
 
-  #callOptions({ deadlineMs, metadata }: StreamOptions): CallOptions {
+  #callOptions({ deadlineMs, metadata, isLending }: StreamOptions): CallOptions {
     return {
+      ...(isLending ? { pool: this.#pool } : {}),
       ...(metadata === undefined ? {} : { metadata }),
       ...(deadlineMs === undefined
         ? {}

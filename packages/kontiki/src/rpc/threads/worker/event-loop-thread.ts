@@ -51,7 +51,13 @@ export class EventLoopThread {
     const transport = new GrpcTransport({ runtime, pool: this.#pool });
     const standIns = new StandIns(data.presence, data.standInMs, runtime);
     this.#streams = new SocketStreams(this.#outbox, standIns);
-    this.#channels = new ThreadChannels(transport, this.#streams, this.#outbox, runtime.clock);
+    this.#channels = new ThreadChannels(
+      transport,
+      this.#streams,
+      this.#outbox,
+      runtime.clock,
+      this.#pool,
+    );
     this.#servers = new ThreadServers(
       (id, options) =>
         new GrpcServer(
