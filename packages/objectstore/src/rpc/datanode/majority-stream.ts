@@ -49,6 +49,8 @@ export interface MajorityStreamDependencies {
 
 /** The other members may take as long again as the majority has taken, and at least this long. */
 const MIN_GRACE_MS = 50;
+/** A late member whose delay is excused gets this much longer, unless the block is urgent. */
+const EXCUSED_MS = 1000;
 /** While only the leader lacks the block, the commit is tried this often, as it may give way. */
 const LEADER_WAIT_MS = 1000;
 
@@ -78,11 +80,15 @@ export class MajorityStream {
   #legs: StreamLeg[] = [];
   /** How many of the members on `#legs` must get the block. */
   #needed = 0;
+  /** See `RouteRequest`. */
+  readonly #isUrgent: boolean;
   #hasEnded = false;
 
   constructor(write: BlockStream, dependencies: MajorityStreamDependencies) {
     this.#write = write;
     this.#deps = dependencies;
+    const { length = Number.POSITIVE_INFINITY } = write;
+    this.#isUrgent = length <= PACKET_BYTES && !dependencies.isBusy;
   }
 
   /** Undefined if the block must go through Raft instead. */
@@ -94,14 +100,17 @@ export class MajorityStream {
       if (chunks === undefined) return undefined;
       const majorityMs = runtime.clock.nowMs() - startMs;
       await this.#waitFor(this.#legs, Math.max(MIN_GRACE_MS, majorityMs));
+      const late = this.#legs.filter(isRunning).flatMap(({ members }) => members);
+      const isExcused = late.length > 0 && routes.excuses(late, startMs, runtime.clock.nowMs());
+      if (isExcused && !this.#isUrgent) await this.#waitFor(this.#legs, EXCUSED_MS);
       const early = await this.#waitForLeader(chunks);
       const nowMs = runtime.clock.nowMs();
       const holders = this.#holders();
-      if (holders.length === this.#legs.length && this.#legs.every(isDone)) {
+      if (!isExcused && holders.length === this.#legs.length && this.#legs.every(isDone)) {
         const packets = Math.ceil(this.#checksums.length / PACKET_BYTES) || 1;
         routes.keptUp(holders, { tookMs: nowMs - startMs, packets }, nowMs);
       }
-      this.#endLegs(true);
+      this.#endLegs(!(isExcused && this.#isUrgent));
       return early ?? (await this.#commit(chunks));
     } finally {
       this.#endLegs(false);
@@ -140,8 +149,8 @@ export class MajorityStream {
   }
 
   #start(nowMs: number): { written: Promise<LocalStream> | undefined } | undefined {
-    const { pipeline, groupId, client, local, routes, runtime, isBusy } = this.#deps;
-    const { id, length = Number.POSITIVE_INFINITY, signal } = this.#write;
+    const { pipeline, groupId, client, local, routes, runtime } = this.#deps;
+    const { id, signal } = this.#write;
     const leaderId = this.#deps.leaderId();
     const ids = pipeline.members.map((member) => member.id);
     const remoteIds = ids
@@ -149,8 +158,7 @@ export class MajorityStream {
       .sort((a, b) => Number(b === leaderId) - Number(a === leaderId));
     const isMember = remoteIds.length < ids.length;
     const needed = Math.floor(ids.length / 2) + 1 - Number(isMember);
-    const isUrgent = length <= PACKET_BYTES && !isBusy;
-    const route = routes.choose({ remoteIds, needed, leaderId, isUrgent }, nowMs);
+    const route = routes.choose({ remoteIds, needed, leaderId, isUrgent: this.#isUrgent }, nowMs);
     if (route === undefined) return undefined;
     const header = frameRequest(createRequest(Command.StreamInit, id.containerId, id.localId));
     const opening = isMember ? local?.openStream(groupId, header) : undefined;
@@ -246,12 +254,12 @@ export class MajorityStream {
   }
 
   /** No member is at fault for a container that is closed, or after an abort. */
-  #endLegs(hasMajority: boolean): void {
+  #endLegs(blamesLate: boolean): void {
     const { routes, runtime, pipeline, logger } = this.#deps;
     if (this.#hasEnded) return;
     this.#hasEnded = true;
     for (const leg of this.#legs.filter((one) => !isDone(one))) {
-      const isAtFault = isRunning(leg) ? hasMajority : !isNotOpen(leg.error);
+      const isAtFault = isRunning(leg) ? blamesLate : !isNotOpen(leg.error);
       const why = isRunning(leg) ? 'it lags behind the majority' : messageOf(leg.error);
       leg.abandon(why);
       if (!isAtFault || this.#write.signal?.aborted === true) continue;

@@ -32,11 +32,15 @@ const CHAIN_PAUSE_MS = { first: 4000, longest: 600_000 };
 const STARS_APART = 10;
 const MIN_STALL_MS = 1000;
 const STALL_PACKETS = 4;
+/** So many stars in a row may have a late member before that member counts as lagging. */
+const EXCUSED_STARS = 3;
 
 export class StreamRoutes {
   readonly #paused = new Map<string, { readonly untilMs: number; readonly pauseMs: number }>();
   #chain: { nextStarMs: number; readonly trustMs: number; readonly stallMs: number } | undefined;
   #chainPause = { untilMs: Number.NEGATIVE_INFINITY, pauseMs: 0 };
+  /** The stars with a late member since the last one in which all members kept up. */
+  #late = { count: 0, atMs: Number.NEGATIVE_INFINITY };
 
   /** Undefined if the block must go through Raft, as the members that take streams are too few. */
   choose(
@@ -59,11 +63,24 @@ export class StreamRoutes {
   /** Every member of a star has kept up. */
   keptUp(ids: readonly string[], star: { tookMs: number; packets: number }, nowMs: number): void {
     for (const id of ids) this.#paused.delete(id);
+    this.#late.count = 0;
     if (this.#paused.size > 0 || nowMs < this.#chainPause.untilMs) return;
     const { shortest, longest } = TRUST_MS;
     const trustMs = Math.min(longest, Math.max(shortest, STARS_APART * star.tookMs));
     const stallMs = Math.max(MIN_STALL_MS, (STALL_PACKETS * star.tookMs) / star.packets);
     this.#chain = { nextStarMs: nowMs + trustMs, trustMs, stallMs };
+  }
+
+  /**
+   * Notes that these members of a star are late. True if that may be a passing delay, such as a
+   * garbage collection or a seek. A member that is left out for such a delay must fetch all blocks
+   * of its pause, and that work makes it late again (spec: O-172b).
+   */
+  excuses(ids: readonly string[], startMs: number, nowMs: number): boolean {
+    if (ids.some((id) => this.#paused.has(id))) return false;
+    // The stars that are in flight together all meet the same delay.
+    if (startMs >= this.#late.atMs) this.#late = { count: this.#late.count + 1, atMs: nowMs };
+    return this.#late.count <= EXCUSED_STARS;
   }
 
   /** The stream along these members has failed or lagged. A chain does not show where. */
