@@ -89,6 +89,7 @@ const MAX_OTHER_REPLICAS = 2;
 const MAX_FETCHES = 4;
 const MAX_LARGE_READS = 16;
 const PEER_TIMEOUT_MS = 5000;
+const PEER_READS = { timeoutMs: PEER_TIMEOUT_MS, lendsChunks: true };
 const AVOID_PEER_MS = 10_000;
 
 /** Wires the parts of a datanode together. */
@@ -133,7 +134,7 @@ export class Datanode implements DatanodeRole {
     const metrics = registry.instruments(DATANODE_METRICS);
     const files = new OpenFiles(fs, settings.maxOpenFiles, logger);
     this.#threads = new PortThreads(context, settings, pauseMsMaxOf(this.raft));
-    const { buffers, checksums } = this.#threads;
+    const { buffers, checksums, transport } = this.#threads;
     const tasks = new Tasks(runtime, logger, signal);
     const { scheduler = new Scheduler(runtime) } = context;
     const io = { fs, queues, files, buffers, checksums, index, scheduler };
@@ -145,7 +146,7 @@ export class Datanode implements DatanodeRole {
       this.#containerEvents(),
     );
     const cleanup = new Cleanup(environment, containers);
-    const connections = new ReadConnections({ tls, runtime, timeoutMs: PEER_TIMEOUT_MS });
+    const connections = new ReadConnections({ tls, runtime, transport, ...PEER_READS });
     const shared = { environment, containers, connections, nodeId: node.id, onNews };
     const memory: LeaderMemory = { pendingBytes: 0 };
     const fetches = new Semaphore(MAX_FETCHES);
@@ -375,7 +376,8 @@ export class Datanode implements DatanodeRole {
       part.stop();
     }
     await Promise.all([this.raft.close(), this.#readServer.close(0)]);
-    await Promise.all([this.#threads.close(), this.#connections.close()]);
+    await this.#connections.close();
+    await this.#threads.close();
     await this.#environment.tasks.settled();
     for (const container of this.#containers.values()) await container.settled();
     try {

@@ -5,6 +5,8 @@ import { type StoreRuntime, transportOf } from './transport.js';
 export interface NodeChannelsOptions {
   readonly tls: TlsOptions | undefined;
   readonly runtime: StoreRuntime;
+  /** Default: a transport whose connections stay on the calling thread. */
+  readonly transport?: RpcTransport;
 }
 
 /**
@@ -18,8 +20,8 @@ export class NodeChannels {
   readonly #channels = new Set<ReplaceableChannel>();
   #tls: TlsOptions | undefined;
 
-  constructor({ tls, runtime }: NodeChannelsOptions, limits: TransportLimits) {
-    this.#transport = transportOf(runtime);
+  constructor({ tls, runtime, transport }: NodeChannelsOptions, limits: TransportLimits) {
+    this.#transport = transport ?? transportOf(runtime);
     this.#limits = limits;
     this.#tls = tls;
   }

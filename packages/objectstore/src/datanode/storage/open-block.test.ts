@@ -1,6 +1,7 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeRuntime } from 'kontiki';
+import { Semaphore } from 'kontiki/internal';
 import { ChecksumType, chunkOf } from '../../model/checksums.js';
 import { Checksums } from '../threads/checksums.js';
 import { OpenBlock } from './open-block.js';
@@ -27,8 +28,9 @@ function blockWithFile() {
   };
   const owner = { directory: '/container', ready: Promise.resolve(), syncLater() {} };
   const block = new OpenBlock(environment as never, owner, 1);
+  const supply = { turns: new Semaphore(1), fetch: async () => undefined };
   const commit = (one = chunk) =>
-    block.commit({ index: 1, chunks: [one], isHeld: false }, [one], async () => undefined);
+    block.commit({ index: 1, chunks: [one], isHeld: false }, [one], supply);
   return { block, steps, commit };
 }
 

@@ -1,4 +1,4 @@
-import { Semaphore } from 'kontiki/internal';
+import { loanOf, Semaphore } from 'kontiki/internal';
 import { codeOf } from '../../common/files.js';
 import { isDriveError } from '../../drive/errors.js';
 import { SMALL_BLOCK_BYTES } from '../../model/blocks.js';
@@ -28,8 +28,13 @@ export interface LoggedCommit {
   isHeld: boolean;
 }
 
-/** Supplies a chunk that this member lacks; undefined if the block was deleted meanwhile. */
-export type FetchChunk = (chunk: Chunk) => Promise<Uint8Array | undefined>;
+/** Supplies the chunks of a commit that this member lacks. */
+export interface ChunkSupply {
+  /** Limits the blocks that are completed at a time. */
+  readonly turns: Pick<Semaphore, 'run'>;
+  /** Undefined if the block was deleted meanwhile. The bytes may be lent: see `loanOf`. */
+  fetch(chunk: Chunk): Promise<Uint8Array | undefined>;
+}
 
 /**
  * Why a read has given no bytes. `wrong`: the file is too short, or fails the checksums. `missing`:
@@ -133,11 +138,7 @@ export class OpenBlock {
 
   write(chunk: Chunk, data: Uint8Array): Promise<void> {
     this.claim(chunk);
-    const { checksums, settings } = this.#environment;
-    const write = (parts: readonly Uint8Array[]) => this.#write(parts, chunk.offset);
-    return this.#run(() =>
-      settings.uncachedWrites ? checksums.aligned(data, chunk.offset, write) : write([data]),
-    );
+    return this.#run(() => this.#writeChunk(chunk, data));
   }
 
   /** For a piece whose bytes end at `position`. Resolves to whether the trailer ends the file. */
@@ -240,18 +241,13 @@ export class OpenBlock {
   }
 
   /** Resolves when the file durably has all `added` chunks of a commit, fetched if need be. */
-  commit(commit: LoggedCommit, added: readonly Chunk[], fetch: FetchChunk): Promise<void> {
+  commit(commit: LoggedCommit, added: readonly Chunk[], supply: ChunkSupply): Promise<void> {
     this.logged = commit;
     const unknown = added.filter((chunk) => !this.holds(chunk));
     for (const chunk of added) this.#hold(chunk);
     return this.#run(async () => {
-      for (const chunk of unknown) {
-        if (await this.#recover(chunk)) continue;
-        this.#stream = undefined;
-        const data = await fetch(chunk);
-        if (data === undefined) return;
-        await this.#write([data], chunk.offset);
-      }
+      const complete = () => this.#complete(unknown, supply);
+      if (unknown.length > 0 && !(await supply.turns.run(complete))) return;
       if (added.length > 0) await this.sync();
       commit.isHeld = true;
     });
@@ -293,6 +289,20 @@ export class OpenBlock {
     return this.#order.run(async () => undefined);
   }
 
+  /** Writes those of these chunks that the file lacks. False if the block was deleted meanwhile. */
+  async #complete(chunks: readonly Chunk[], { fetch }: ChunkSupply): Promise<boolean> {
+    for (const chunk of chunks) {
+      if (await this.#recover(chunk)) continue;
+      this.#stream = undefined;
+      const data = await fetch(chunk);
+      if (data === undefined) return false;
+      await this.#writeChunk(chunk, data);
+      // A write that has failed may still read the buffer, which is then left to the collector.
+      loanOf(data)?.release();
+    }
+    return true;
+  }
+
   /**
    * Whether the file has a chunk. One that an earlier process may have left is written again: if
    * its fsync has failed, it can be read, and the next fsync would succeed without it (spec: O-3c).
@@ -301,6 +311,7 @@ export class OpenBlock {
     const data = await readChunkAt(this.#environment, this.path, chunk.offset, chunk);
     if (!Buffer.isBuffer(data)) return false;
     if (!this.#isCreatedHere) await this.#write([data], chunk.offset, 'existing');
+    loanOf(data)?.release();
     return true;
   }
 
@@ -312,6 +323,12 @@ export class OpenBlock {
   #hold(chunk: Chunk): void {
     this.#held.set(chunk.offset, chunk);
     this.#heldEnd = Math.max(this.#heldEnd, chunk.offset + chunk.length);
+  }
+
+  #writeChunk({ offset }: Chunk, data: Uint8Array): Promise<void> {
+    const { checksums, settings } = this.#environment;
+    const write = (parts: readonly Uint8Array[]) => this.#write(parts, offset);
+    return settings.uncachedWrites ? checksums.aligned(data, offset, write) : write([data]);
   }
 
   #write(

@@ -43,7 +43,7 @@ export class PortThreads {
   /** For large reads, and for the copies of `checksums`. */
   readonly buffers: Pick<MessagePool, 'lend'>;
   readonly checksums: Checksums;
-  /** For the read port. */
+  /** For the read port, and for the connections to the read ports of other nodes. */
   readonly transport: RpcTransport;
   readonly #link: ChecksumLink | undefined;
   readonly #threaded: ThreadedTransport | undefined;
@@ -60,7 +60,7 @@ export class PortThreads {
     this.buffers = { lend: (length) => (hasThreads() ? shared : own).lend(length) };
     if (portThreads > 0 || pool !== undefined) {
       this.#link = new ChecksumLink({ platform, runtime, logger, timeoutMs });
-      const elastic = pool && { pool, clients: false, servers: true, pauseMsMax };
+      const elastic = pool && { pool, clients: true, servers: true, pauseMsMax };
       const sizes = { clientThreads: 0, serverThreads: portThreads };
       if (hasSockets)
         this.#threaded = new ThreadedTransport({ ...sizes, elastic, runtime, logger });
@@ -73,7 +73,7 @@ export class PortThreads {
     this.transport = this.#threaded ?? transportOf(runtime, logger);
   }
 
-  /** After the read port is closed. The main thread does what checksums are still asked for. */
+  /** After the transport's last use. The main thread computes any checksums from then on. */
   async close(): Promise<void> {
     this.#link?.close();
     await this.#threaded?.close();

@@ -1,10 +1,13 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { nodeRuntime } from 'kontiki';
 import { Semaphore } from 'kontiki/internal';
 import { chunkOf } from '../../model/checksums.js';
 import { StoreError } from '../../model/errors.js';
 import { Command, createRequest } from '../../proto/datanode-types.js';
+import { OpenBlock } from '../storage/open-block.js';
+import { Checksums } from '../threads/checksums.js';
 import { EntryData } from './entry-data.js';
 
 test('a member that has supplied a chunk is asked before a leader that has not', async () => {
@@ -28,6 +31,7 @@ test('a member that has supplied a chunk is asked before a leader that has not',
     environment: {
       runtime: nodeRuntime(),
       settings: { fetchTimeoutMs: 1000 },
+      checksums: new Checksums({ lend: () => undefined }),
       metrics: { written: counter, fetched: counter },
     },
     containers: { ofPipeline: () => container },
@@ -43,4 +47,58 @@ test('a member that has supplied a chunk is asked before a leader that has not',
   }
   deepEqual(asked, ['leader', 'follower', 'follower']);
   deepEqual(stored, [1, 2]);
+});
+
+/** A member that finds twenty commits in its log, and lacks the four chunks of each block. */
+function laggingMember(writev: () => Promise<void>) {
+  const data = Buffer.alloc(100, 7);
+  const events: string[] = [];
+  const counter = { increment: () => undefined };
+  const environment = {
+    runtime: nodeRuntime(),
+    settings: { fetchTimeoutMs: 1000, syncWrites: true },
+    checksums: new Checksums({ lend: () => undefined }),
+    metrics: { written: counter, fetched: counter },
+    fs: { syncDirectory() {} },
+    files: { read: async () => 0, use: (_path, _mode, use) => use({ writev, datasync() {} }) },
+  };
+  const owner = { directory: '/container', ready: Promise.resolve(), syncLater() {} };
+  const container = {
+    ...{ id: 1, row: { state: 'open' }, find: () => undefined, load: async () => undefined },
+    openBlock: (localId: number) => new OpenBlock(environment as never, owner, localId),
+  };
+  const call = async () => {
+    await setImmediate();
+    events.push('fetched');
+    return { data };
+  };
+  const entries = new EntryData({
+    ...{ environment, fetches: new Semaphore(4), peers: () => [{ id: 'leader' }] },
+    containers: { ofPipeline: () => container },
+    connections: { to: () => ({ call }) },
+  } as never);
+  const stored = Array.from({ length: 20 }, async (_, index) => {
+    const request = createRequest(Command.PutBlock, 1, index);
+    request.chunks = [0, 100, 200, 300].map((offset) => chunkOf(offset, data));
+    await entries.write({ index } as never, request, false);
+    events.push(`entry ${index}`);
+  });
+  return { events, stored };
+}
+
+test('a member that lacks many blocks completes the oldest before it fetches others', async () => {
+  const { events, stored } = laggingMember(async () => undefined);
+  await Promise.all(stored);
+  // Three chunks of each of the first four blocks, and the last chunk of the oldest.
+  deepEqual(events.indexOf('entry 0'), 13);
+  deepEqual(events.length, 100);
+});
+
+test('a member whose drive is slow keeps only four fetched chunks in memory', async () => {
+  const drive = Promise.withResolvers<void>();
+  const { events, stored } = laggingMember(() => drive.promise);
+  for (let tick = 0; tick < 100; tick++) await setImmediate();
+  deepEqual(events, Array(4).fill('fetched'));
+  drive.resolve();
+  await Promise.all(stored);
 });

@@ -1,9 +1,9 @@
 import { type LogEntry, NoSpaceError } from 'kontiki';
-import type { Semaphore } from 'kontiki/internal';
+import { Semaphore } from 'kontiki/internal';
 import { backoffMs, sleep } from '../../common/time.js';
 import { isDriveError } from '../../drive/errors.js';
 import type { NodeRef } from '../../model/blocks.js';
-import { ChecksumType, type Chunk, matchesChunk } from '../../model/checksums.js';
+import { ChecksumType, type Chunk } from '../../model/checksums.js';
 import { messageOf, StoreError } from '../../model/errors.js';
 import { Command, createRequest, type DatanodeRequest } from '../../proto/datanode-types.js';
 import type { ReadConnections } from '../../rpc/datanode/read-connections.js';
@@ -20,6 +20,12 @@ import { LogOrder } from './log-order.js';
  * member counts towards the majority without the block's bytes.
  */
 export const COMMIT_MARKER = new Uint8Array(1);
+
+/**
+ * The blocks that a member of a pipeline completes at a time, in the order of the log. The log
+ * advances only with its oldest block, and each block keeps a chunk in memory (spec: O-172c).
+ */
+const CATCH_UP_BLOCKS = 4;
 
 const AFTER_A_LOST_FETCH =
   'That can follow a crash before the block was acknowledged. The SCM replaces the pipeline, and ' +
@@ -41,6 +47,7 @@ export class EntryData {
   readonly #deps: EntryDataDependencies;
   /** The entries that are waiting for bytes from other members. */
   readonly #fetching = new Map<AbortController, number>();
+  readonly #turns = new Semaphore(CATCH_UP_BLOCKS);
   #stopReason: Error | undefined;
   /** The member that has supplied the last chunk is asked first, since another may be cut off. */
   #supplierId: string | undefined;
@@ -176,7 +183,8 @@ export class EntryData {
       isHeld: false,
     };
     const added = chunks.slice(found?.chunks.length ?? 0);
-    await block.commit(commit, added, this.#fetcher(container, entry, localId));
+    const fetch = this.#fetcher(container, entry, localId);
+    await block.commit(commit, added, { turns: this.#turns, fetch });
   }
 
   #fetcher(container: Container, { index }: LogEntry, localId: number) {
@@ -204,7 +212,7 @@ export class EntryData {
     signal: AbortSignal,
   ): Promise<Uint8Array | undefined> {
     const { environment, connections, fetches } = this.#deps;
-    const { runtime, settings, metrics } = environment;
+    const { runtime, settings, metrics, checksums } = environment;
     const deadlineMs = runtime.clock.nowMs() + settings.fetchTimeoutMs;
     for (let attempt = 0; ; attempt++) {
       const { state } = container.row;
@@ -215,7 +223,7 @@ export class EntryData {
       for (const peer of this.#deps.peers().toSorted((a, b) => rank(a) - rank(b))) {
         try {
           const { data } = await fetches.run(() => connections.to(peer).call(request, signal));
-          if (data === undefined || !matchesChunk(request.chunk as Chunk, data)) {
+          if (data === undefined || !(await checksums.matches(request.chunk as Chunk, data))) {
             throw new StoreError('Corrupt', `${peer.address} sent other bytes`);
           }
           metrics.fetched.increment(data.length);

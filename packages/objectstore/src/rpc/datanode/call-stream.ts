@@ -1,4 +1,4 @@
-import type { ClientStream, Runtime } from 'kontiki';
+import type { ClientStream, RpcCallOptions, Runtime, StreamListener } from 'kontiki';
 import { InFlightMap, isMisrouted, type ReplaceableChannel } from 'kontiki/internal';
 import { addAbortListener, removeAbortListener } from '../../common/signals.js';
 import { StallWatch } from '../../common/stall-watch.js';
@@ -36,6 +36,7 @@ export class CallStream {
     channel: ReplaceableChannel,
     { runtime, timeoutMs }: { readonly runtime: Runtime; readonly timeoutMs: number },
     listener: CallStreamListener,
+    options: RpcCallOptions = {},
   ) {
     this.#target = channel.target;
     this.#listener = listener;
@@ -43,14 +44,15 @@ export class CallStream {
       this.fail(`no reply within ${timeoutMs} ms`);
       listener.onSilence();
     });
-    this.#stream = channel.openStream(READ_SERVICE_PATH, {
+    const events: StreamListener = {
       onMessage: (message) => this.#receive(message),
       onMoveRequested: () => this.drain(),
       onEnd: ({ message }) => {
         this.fail(message);
         if (isMisrouted(message)) listener.onMisrouted();
       },
-    });
+    };
+    this.#stream = channel.openStream(READ_SERVICE_PATH, events, options);
   }
 
   get takesCalls(): boolean {

@@ -1,4 +1,4 @@
-import type { StreamListener, TlsOptions, TransportLimits } from 'kontiki';
+import type { RpcCallOptions, StreamListener, TlsOptions, TransportLimits } from 'kontiki';
 import { isMisrouted, MessagePool, type ReplaceableChannel } from 'kontiki/internal';
 import { addAbortListener, removeAbortListener } from '../../common/signals.js';
 import { StallWatch } from '../../common/stall-watch.js';
@@ -8,6 +8,7 @@ import { messageOf, StoreError } from '../../model/errors.js';
 import { encodeRequest } from '../../proto/datanode-request.js';
 import { decodeResponse } from '../../proto/datanode-response.js';
 import {
+  Command,
   type DatanodeRequest,
   type DatanodeResponse,
   MAX_CHUNK_BYTES,
@@ -16,7 +17,7 @@ import {
 } from '../../proto/datanode-types.js';
 import { NodeChannels, type NodeChannelsOptions } from '../node-channels.js';
 import { CONTROL_LIMITS } from '../transport.js';
-import { CallStream } from './call-stream.js';
+import { CallStream, type CallStreamListener } from './call-stream.js';
 import { refusalOf, unreachable } from './read-errors.js';
 
 /** The limits of the read port. */
@@ -30,6 +31,8 @@ export const READ_LIMITS: TransportLimits = {
 export interface ReadConnectionsOptions extends NodeChannelsOptions {
   /** How long a node may be silent while a reply is due. */
   readonly timeoutMs: number;
+  /** Whether `call` lends the data of a ReadChunk. Its caller then releases the `loanOf` that data. */
+  readonly lendsChunks?: boolean;
 }
 
 /** A stream is not read while this many of its responses wait for their consumer. */
@@ -55,9 +58,10 @@ class ReadConnection {
   readonly #options: ReadConnectionsOptions;
   readonly #pool: MessagePool;
   readonly #onSilence: () => void;
-  /** The latest stream for single replies, and the earlier ones that still wait for a reply. */
+  /** The latest streams for single replies, and the earlier ones that still wait for a reply. */
   readonly #callStreams = new Set<CallStream>();
-  #calls: CallStream | undefined;
+  /** A stream lends either all of its large replies or none. */
+  readonly #latest: { lending?: CallStream; plain?: CallStream } = {};
   #ownStreams = 0;
   #lastId = 0;
 
@@ -81,9 +85,13 @@ class ReadConnection {
 
   call(request: DatanodeRequest, signal: AbortSignal | undefined): Promise<DatanodeResponse> {
     if (signal?.aborted) return Promise.reject(signal.reason);
-    if (this.#calls?.takesCalls !== true) this.#calls = this.#openCalls();
+    const isLent = this.#options.lendsChunks === true && request.command === Command.ReadChunk;
+    const kind = isLent ? 'lending' : 'plain';
+    const latest = this.#latest[kind];
+    const calls = latest?.takesCalls ? latest : this.#openCalls(isLent ? { pool: this.#pool } : {});
+    this.#latest[kind] = calls;
     request.traceId = (++this.#lastId).toString(36);
-    return this.#calls.call(request, this.#nodeId, signal);
+    return calls.call(request, this.#nodeId, signal);
   }
 
   /** The responses to one request on a stream of its own, with back-pressure. Data is lent. */
@@ -160,7 +168,7 @@ class ReadConnection {
 
   /** Makes the next read connect again. The reads in flight finish on the former connection. */
   renew(): void {
-    this.#calls?.drain();
+    for (const calls of [...this.#callStreams]) calls.drain();
     this.channel.retire();
   }
 
@@ -172,13 +180,14 @@ class ReadConnection {
     if (generation === this.channel.generation) this.renew();
   }
 
-  #openCalls(): CallStream {
+  #openCalls(options: RpcCallOptions): CallStream {
     const { generation } = this.channel;
-    const calls: CallStream = new CallStream(this.channel, this.#options, {
+    const listener: CallStreamListener = {
       onSilence: () => this.#reportSilence(generation),
       onMisrouted: () => this.#retire(generation),
       onEnd: () => this.#callStreams.delete(calls),
-    });
+    };
+    const calls = new CallStream(this.channel, this.#options, listener, options);
     this.#callStreams.add(calls);
     return calls;
   }
