@@ -50,7 +50,7 @@ function pipeline() {
   return { write };
 }
 
-test('a member that is late for a moment gets the block, and the next one too (O-172b)', async () => {
+test('a member that is late for a moment gets this block and the next (O-172b)', async () => {
   const { write } = pipeline();
   deepEqual(await write(LARGE, 900, 8), 'abc after 900 ms');
   deepEqual(await write(LARGE, 100), 'abc after 100 ms');
@@ -70,7 +70,7 @@ test('a silent member delays one large block by a second, and no later one (O-17
   deepEqual(results, ['ab after 1200 ms', ...Array(10).fill('ab after 100 ms'), 'ab after 200 ms']);
 });
 
-test('a small block does not wait for a late member, which gets the next block (O-172b)', async () => {
+test('a small block does not wait for a late member, which gets the next (O-172b)', async () => {
   const { write } = pipeline();
   deepEqual(await write(SMALL, 900), 'ab after 200 ms');
   deepEqual(await write(SMALL, 100), 'abc after 100 ms');

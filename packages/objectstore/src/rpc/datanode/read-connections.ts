@@ -31,7 +31,7 @@ export const READ_LIMITS: TransportLimits = {
 export interface ReadConnectionsOptions extends NodeChannelsOptions {
   /** How long a node may be silent while a reply is due. */
   readonly timeoutMs: number;
-  /** Whether `call` lends the data of a ReadChunk. Its caller then releases the `loanOf` that data. */
+  /** Whether `call` lends the data of a ReadChunk, whose `loanOf` the caller then releases. */
   readonly lendsChunks?: boolean;
 }
 
