@@ -12,6 +12,7 @@ const valueFiles = setup.arguments.has('borrowsData')
   ? {
       borrowsData: textOf(setup, 'borrowsData') === 'true',
       rotatedFiles: numberOf(setup, 'rotatedFiles'),
+      verifiesOnThreads: textOf(setup, 'verifiesOnThreads') === 'true',
     }
   : undefined;
 const server = RaftServer.create({

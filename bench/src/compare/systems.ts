@@ -64,8 +64,8 @@ const kontiki: System = {
   reportsReady: true,
   server: (layout, peer) => {
     const { nodeOptions, properties, hasDefaultWindow } = layout.setup.tuning;
-    const { borrowsData, rotatedFiles } = { ...VALUE_FILES_DEFAULTS, ...layout.setup.valueFiles };
-    const fileArguments = { borrowsData: `${borrowsData}`, rotatedFiles: `${rotatedFiles}` };
+    const files = Object.entries({ ...VALUE_FILES_DEFAULTS, ...layout.setup.valueFiles });
+    const fileArguments = Object.fromEntries(files.map(([name, value]) => [name, `${value}`]));
     const values = {
       ...(hasDefaultWindow ? {} : WINDOW),
       ...{ ...serverArguments(layout, peer), ...propertiesOf(layout), ...properties },

@@ -19,7 +19,7 @@ export interface Variant {
   readonly system: 'kontiki' | 'ratis';
   /** Settings for Kontiki's servers. Without any, the window has its default too. */
   readonly properties?: Readonly<Record<string, string>>;
-  readonly borrowsData?: boolean;
+  readonly valueFiles?: ClusterSetup['valueFiles'];
 }
 
 export type ModelFigures = PhaseFigures & ModelUsage;
@@ -43,14 +43,14 @@ export function onManyCores(system: System): System {
 
 /** Runs `action` on fresh servers with Ratis' Java client, then checks what the servers hold. */
 export function withVariant<T>(
-  { system, properties = {}, borrowsData = true }: Variant,
+  { system, properties = {}, valueFiles = {} }: Variant,
   { tmpfs }: SettingsOptions,
   action: (cluster: Cluster, client: LoadClient) => Promise<T>,
 ): Promise<T> {
   const setup: ClusterSetup = {
     ...{ groups: 12, parentDirectory: tmpfs, largeValues: true },
     tuning: { nodeOptions: [], properties, hasDefaultWindow: true },
-    valueFiles: { borrowsData },
+    valueFiles,
   };
   return Cluster.run(onManyCores(SYSTEMS[system]), setup, async (cluster) => {
     const client = await cluster.connect(SYSTEMS.ratis);

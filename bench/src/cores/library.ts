@@ -21,6 +21,10 @@ function byHand(threads: number, connections: number): Variant {
   };
 }
 
+function withMachine(title: string, valueFiles: Variant['valueFiles']): Variant {
+  return { title: `Kontiki, default settings, ${title}`, system: 'kontiki', valueFiles };
+}
+
 /** Ratis' client drives every row, so Ratis is built also with `--alone`. */
 export function prepareLibrary({ tmpfs }: SettingsOptions): void {
   requireTmpfs(tmpfs, '--tmpfs');
@@ -64,7 +68,8 @@ function partOf(help: string, variantsOf: (options: SettingsOptions) => Variant[
 export const library = partOf('the library at its defaults, beside Ratis', ({ hasOthers }) => [
   ...(hasOthers ? [{ title: SYSTEMS.ratis.title(), system: 'ratis' } as const] : []),
   { title: 'Kontiki, default settings', system: 'kontiki' },
-  { title: 'Kontiki, default settings, data not borrowed', system: 'kontiki', borrowsData: false },
+  withMachine('checksums on threads', { verifiesOnThreads: true }),
+  withMachine('data not borrowed', { borrowsData: false }),
   byHand(4, 4),
 ]);
 

@@ -9,7 +9,6 @@ import type { SettingsOptions } from '../settings/options.js';
 import type { SettingsPart } from '../settings/part.js';
 import { withKontiki } from '../store/kontiki-cluster.js';
 import { LoadProgram } from '../store/load-program.js';
-import { perSecond } from '../store/loop.js';
 import { figure, printTable, quotient, step } from '../store/markdown.js';
 import type { RoleProcess } from '../store/meter.js';
 import { parseStoreOptions } from '../store/options.js';
@@ -23,7 +22,7 @@ import { idleMachines, SlowCores } from './slow-cores.js';
 const CORES = 6;
 const SHARE = 0.08;
 const FSYNC_MS = 8;
-const SPACE_BYTES = 12e9;
+const SPACE_BYTES = 25e9;
 
 interface Row {
   readonly system: 'Kontiki' | 'Ozone';
@@ -36,6 +35,8 @@ interface Load {
   readonly fileBytes: number;
   /** The whole load is repeated so often at full speed, for the compilers and the threads. */
   readonly warmRounds: number;
+  /** The rate covers so many rounds, since that of a short one can be half that of the next. */
+  readonly measuredRounds: number;
   readonly env: Readonly<Record<string, string>>;
 }
 
@@ -46,7 +47,7 @@ async function measure(
   processes: readonly RoleProcess[],
   directory: string,
 ) {
-  const { files, fileBytes, warmRounds } = load;
+  const { files, fileBytes, warmRounds, measuredRounds } = load;
   const isOwn = row.system === 'Kontiki';
   // Kontiki's client chooses data streams for large blocks by itself.
   const verb = isOwn && row.path === 'stream' ? 'write' : row.path;
@@ -65,7 +66,11 @@ async function measure(
   flushPageCache(directory);
   using model = new SlowCores(SHARE, machines);
   const finish = model.measure();
-  const rate = (perSecond(await write('slow')) * fileBytes) / 1e6;
+  let seconds = 0;
+  for (let round = 0; round < measuredRounds; round++) {
+    seconds += (await write(`slow-${round}`)).seconds;
+  }
+  const rate = (measuredRounds * files * fileBytes) / seconds / 1e6;
   step(`${row.system}, ${row.path}, compose ${row.compose}: ${figure(rate)} MB/s`);
   return { ...row, rate, ...finish() };
 }
@@ -170,7 +175,13 @@ export const dfsio = partOf(
     ],
   ],
   ({ scale }, use) =>
-    use({ files: 8, fileBytes: Math.ceil(scale * 2 ** 26), warmRounds: 4, env: {} }),
+    use({
+      files: 8,
+      fileBytes: Math.ceil(scale * 2 ** 26),
+      warmRounds: 4,
+      measuredRounds: 3,
+      env: {},
+    }),
 );
 
 export const compose = partOf(
@@ -198,6 +209,7 @@ export const compose = partOf(
         files: 1,
         fileBytes,
         warmRounds: 2,
+        measuredRounds: 1,
         env: { LD_PRELOAD: library },
       });
     }),

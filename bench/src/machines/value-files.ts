@@ -10,22 +10,30 @@ import {
   type VirtualFile,
 } from 'kontiki';
 import { isInMemory } from '../disk.js';
+import { ChecksumThreads } from './checksum-threads.js';
 import { crcIn } from './large-value.js';
 
 const ENTRIES_PER_FILE = 16;
 /** The same number as in the Java state machine. */
 const FILES_OPEN = 6;
+const CHECKSUM_THREADS = 2;
 
 export interface ValueFilesOptions {
   readonly borrowsData: boolean;
   /** How many files are overwritten in rotation on a tmpfs. */
   readonly rotatedFiles: number;
+  /** Whether borrowed values are verified beside the main thread while I/O threads run. */
+  readonly verifiesOnThreads: boolean;
 }
 
 export const VALUE_FILES_DEFAULTS: ValueFilesOptions = {
   borrowsData: true,
   rotatedFiles: FILES_OPEN,
+  verifiesOnThreads: false,
 };
+
+/** All groups of a server share these threads. */
+let checksumThreads: ChecksumThreads | undefined;
 
 interface ValueFile {
   readonly handle: Promise<VirtualFile>;
@@ -41,6 +49,7 @@ interface ValueFile {
 export class ValueFiles implements StateMachineDataApi {
   readonly borrowsData: boolean;
   readonly #rotatedFiles: number;
+  readonly #threads: ChecksumThreads | undefined;
   readonly #fs = nodeFileSystem();
   readonly #files = new Map<number, ValueFile>();
   /** The writes of the files for distinct values, by their checksums. */
@@ -49,9 +58,11 @@ export class ValueFiles implements StateMachineDataApi {
   #keepsAll = true;
   #valueBytes = 0;
 
-  constructor({ borrowsData, rotatedFiles }: ValueFilesOptions) {
+  constructor({ borrowsData, rotatedFiles, verifiesOnThreads }: ValueFilesOptions) {
     this.borrowsData = borrowsData;
     this.#rotatedFiles = rotatedFiles;
+    if (verifiesOnThreads) checksumThreads ??= new ChecksumThreads(CHECKSUM_THREADS);
+    this.#threads = verifiesOnThreads ? checksumThreads : undefined;
   }
 
   async prepare(directory: string): Promise<void> {
@@ -69,7 +80,8 @@ export class ValueFiles implements StateMachineDataApi {
     const data = entry.data ?? context.stateMachineData;
     if (data === undefined) return;
     const crc = crcIn(context.logData);
-    if (crc32c(data) !== crc) throw new Error(`entry ${entry.index} is corrupt`);
+    const actual = this.#threads === undefined ? crc32c(data) : await this.#threads.crcOf(data);
+    if (actual !== crc) throw new Error(`entry ${entry.index} is corrupt`);
     if (!this.#keepsAll && !this.#distinct.has(crc)) {
       this.#distinct.set(crc, writeFile(this.#pathOfValue(crc), data));
       await this.#distinct.get(crc);
