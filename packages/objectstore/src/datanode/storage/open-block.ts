@@ -31,7 +31,7 @@ export interface LoggedCommit {
 /** Supplies the chunks of a commit that this member lacks. */
 export interface ChunkSupply {
   /** Limits the blocks that are completed at a time. */
-  readonly turns: Pick<Semaphore, 'run'>;
+  readonly turns: Pick<Semaphore, 'acquire' | 'release'>;
   /** Undefined if the block was deleted meanwhile. The bytes may be lent: see `loanOf`. */
   fetch(chunk: Chunk): Promise<Uint8Array | undefined>;
 }
@@ -245,12 +245,15 @@ export class OpenBlock {
     this.logged = commit;
     const unknown = added.filter((chunk) => !this.holds(chunk));
     for (const chunk of added) this.#hold(chunk);
-    return this.#run(async () => {
-      const complete = () => this.#complete(unknown, supply);
-      if (unknown.length > 0 && !(await supply.turns.run(complete))) return;
+    // The turn is taken now, so that no later entry can keep this one waiting (spec: O-172c).
+    const turn = unknown.length > 0 ? Promise.resolve(supply.turns.acquire()) : undefined;
+    const committed = this.#run(async () => {
+      if (turn !== undefined && !(await turn.then(() => this.#complete(unknown, supply)))) return;
       if (added.length > 0) await this.sync();
       commit.isHeld = true;
     });
+    if (turn === undefined) return committed;
+    return committed.finally(() => void turn.then(() => supply.turns.release()));
   }
 
   /** Makes the file and its name durable: now, or else before the next flush of the index. */

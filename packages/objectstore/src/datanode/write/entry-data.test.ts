@@ -1,4 +1,4 @@
-import { deepEqual } from 'node:assert/strict';
+import { deepEqual, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { nodeRuntime } from 'kontiki';
@@ -50,7 +50,7 @@ test('a member that has supplied a chunk is asked before a leader that has not',
 });
 
 /** A member that finds twenty commits in its log, and lacks the four chunks of each block. */
-function laggingMember(writev: () => Promise<void>) {
+function laggingMember(writev: () => Promise<void>, firstIsReady = Promise.resolve()) {
   const data = Buffer.alloc(100, 7);
   const events: string[] = [];
   const counter = { increment: () => undefined };
@@ -65,7 +65,10 @@ function laggingMember(writev: () => Promise<void>) {
   const owner = { directory: '/container', ready: Promise.resolve(), syncLater() {} };
   const container = {
     ...{ id: 1, row: { state: 'open' }, find: () => undefined, load: async () => undefined },
-    openBlock: (localId: number) => new OpenBlock(environment as never, owner, localId),
+    openBlock(localId: number) {
+      const ready = localId === 0 ? firstIsReady : owner.ready;
+      return new OpenBlock(environment as never, { ...owner, ready }, localId);
+    },
   };
   const call = async () => {
     await setImmediate();
@@ -101,4 +104,47 @@ test('a member whose drive is slow keeps only four fetched chunks in memory', as
   deepEqual(events, Array(4).fill('fetched'));
   drive.resolve();
   await Promise.all(stored);
+});
+
+test('a block that is busy with an earlier operation keeps its turn (O-172c)', async () => {
+  const ready = Promise.withResolvers<void>();
+  const { events, stored } = laggingMember(async () => undefined, ready.promise);
+  await setImmediate();
+  ready.resolve();
+  await Promise.all(stored);
+  const entries = events.filter((event) => event !== 'fetched');
+  deepEqual(entries.slice(0, 4).toSorted(), ['entry 0', 'entry 1', 'entry 2', 'entry 3']);
+});
+
+test('bytes whose entry is truncated while they are verified are not stored', async () => {
+  const data = Buffer.from('the bytes of a small block');
+  const verifying = Promise.withResolvers<void>();
+  const verdict = Promise.withResolvers<boolean>();
+  const stored: number[] = [];
+  const counter = { increment: () => undefined };
+  const container = {
+    ...{ id: 1, row: { state: 'open' }, find: () => undefined, load: async () => undefined },
+    packs: { append: async ({ localId }) => void stored.push(localId) },
+  };
+  const matches = () => {
+    verifying.resolve();
+    return verdict.promise;
+  };
+  const entries = new EntryData({
+    environment: {
+      ...{ runtime: nodeRuntime(), settings: { fetchTimeoutMs: 1000 }, checksums: { matches } },
+      metrics: { written: counter, fetched: counter },
+    },
+    containers: { ofPipeline: () => container, unclosed: () => [], onWriteError() {} },
+    connections: { to: () => ({ call: async () => ({ data }) }) },
+    ...{ fetches: new Semaphore(1), peers: () => [{ id: 'leader' }] },
+  } as never);
+  const request = createRequest(Command.PutSmallFile, 1, 1);
+  request.chunk = chunkOf(0, data);
+  const written = entries.write({ index: 5 } as never, request, false);
+  await verifying.promise;
+  await entries.truncate(5);
+  verdict.resolve(true);
+  await rejects(written, /the entry was truncated/);
+  deepEqual(stored, []);
 });

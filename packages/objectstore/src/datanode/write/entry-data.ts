@@ -1,5 +1,5 @@
 import { type LogEntry, NoSpaceError } from 'kontiki';
-import { Semaphore } from 'kontiki/internal';
+import { loanOf, Semaphore } from 'kontiki/internal';
 import { backoffMs, sleep } from '../../common/time.js';
 import { isDriveError } from '../../drive/errors.js';
 import type { NodeRef } from '../../model/blocks.js';
@@ -161,7 +161,12 @@ export class EntryData {
     }
     const append = (data: Uint8Array | undefined) =>
       data && container.packs.append({ localId, chunk, data, dataCrc, entry });
-    return intact ? append(intact) : this.#fetcher(container, entry, localId)(chunk).then(append);
+    if (intact !== undefined) return append(intact);
+    const fetch = this.#fetcher(container, entry, localId);
+    return fetch(chunk).then(async (fetched) => {
+      await append(fetched);
+      loanOf(fetched)?.release();
+    });
   }
 
   async #storeChunk(block: OpenBlock, chunk: Chunk, data: Uint8Array): Promise<void> {
@@ -226,6 +231,8 @@ export class EntryData {
           if (data === undefined || !(await checksums.matches(request.chunk as Chunk, data))) {
             throw new StoreError('Corrupt', `${peer.address} sent other bytes`);
           }
+          // The entry may have been truncated while another thread verified its bytes.
+          signal.throwIfAborted();
           metrics.fetched.increment(data.length);
           this.#supplierId = peer.id;
           return data;

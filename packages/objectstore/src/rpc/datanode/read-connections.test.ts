@@ -1,9 +1,16 @@
 import { deepEqual, equal, notEqual, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { nodeRuntime, type RpcTransport, type StreamListener } from 'kontiki';
+import { nodeRuntime, type RpcCallOptions, type RpcTransport, type StreamListener } from 'kontiki';
 import { eventually } from 'kontiki/testing';
+import { ManualRuntime } from '../../db/manual-runtime.test-support.js';
+import { chunkOf } from '../../model/checksums.js';
 import { encodeResponse } from '../../proto/datanode-response.js';
-import { Command, type DatanodeRequest, Result } from '../../proto/datanode-types.js';
+import {
+  Command,
+  createRequest,
+  type DatanodeRequest,
+  Result,
+} from '../../proto/datanode-types.js';
 import { ReadConnections } from './read-connections.js';
 
 function setUp(timeoutMs = 60_000) {
@@ -123,4 +130,25 @@ test('after one connection was silent, a busy one is replaced and keeps its call
   reply(1, '1');
   reply(2, '2');
   for (const one of [busy, late]) await rejects(one as Promise<unknown>, { reason: 'NoSuchBlock' });
+});
+
+test('only replies with the bytes of a block are lent', () => {
+  const isLent: boolean[] = [];
+  const openStream = (_path: string, _listener: StreamListener, { pool }: RpcCallOptions) => {
+    isLent.push(pool !== undefined);
+    return { send() {}, halfClose() {}, cancel() {} };
+  };
+  const transport = { createChannel: () => ({ openStream }) } as unknown as RpcTransport;
+  const options = { runtime: new ManualRuntime(), transport, timeoutMs: 1000, lendsChunks: true };
+  const connection = new ReadConnections({ tls: undefined, ...options }).to({
+    id: 'n1',
+    address: '127.0.0.1:9800',
+  });
+  const chunk = chunkOf(0, new Uint8Array(1));
+  const requestOf = (command: number) => ({ ...createRequest(command, 1, 1), chunk });
+  void connection.call(requestOf(Command.ReadChunk), undefined);
+  void connection.call(requestOf(Command.GetBlock), undefined);
+  void connection.stream(requestOf(Command.ReadBlock), undefined).next();
+  void connection.stream(requestOf(Command.ListBlock), undefined).next();
+  deepEqual(isLent, [true, false, true, false]);
 });

@@ -124,7 +124,8 @@ class ReadConnection {
         end(status.code === 0 ? undefined : status.message);
       },
     };
-    const stream = this.channel.openStream(READ_SERVICE_PATH, listener, { pool: this.#pool });
+    const options = request.command === Command.ReadBlock ? { pool: this.#pool } : {};
+    const stream = this.channel.openStream(READ_SERVICE_PATH, listener, options);
     let isWaiting = false;
     this.#ownStreams++;
     addAbortListener(signal, wake);
