@@ -47,7 +47,7 @@ function pipeline() {
     while (results.length < count) await runtime.advance(50);
     return [...new Set(results)].join();
   };
-  return { write };
+  return { write, idle: (ms: number) => runtime.advance(ms) };
 }
 
 test('a member that is late for a moment gets this block and the next (O-172b)', async () => {
@@ -82,4 +82,16 @@ test('a block with which all members keep up clears their record (O-172b)', asyn
     for (let n = 0; n < 3; n++) deepEqual(await write(SMALL, 900), 'ab after 200 ms');
     deepEqual(await write(SMALL, 100), 'abc after 100 ms');
   }
+});
+
+test('small blocks do not clear the record of a member that is late for large ones', async () => {
+  const { write, idle } = pipeline();
+  const results = [];
+  for (let n = 0; n < 4; n++) {
+    results.push(await write(LARGE, 300));
+    await write(SMALL, 100);
+    // After this idle time the next block goes to each member on a stream of its own.
+    await idle(60_000);
+  }
+  deepEqual(results, [...Array(3).fill('abc after 300 ms'), 'ab after 200 ms']);
 });

@@ -101,13 +101,14 @@ export class MajorityStream {
       const majorityMs = runtime.clock.nowMs() - startMs;
       await this.#waitFor(this.#legs, Math.max(MIN_GRACE_MS, majorityMs));
       const late = this.#legs.filter(isRunning).flatMap(({ members }) => members);
-      const isExcused = late.length > 0 && routes.excuses(late, startMs, runtime.clock.nowMs());
+      const packets = Math.ceil(this.#checksums.length / PACKET_BYTES) || 1;
+      const isExcused =
+        late.length > 0 && routes.excuses(late, { startMs, packets }, runtime.clock.nowMs());
       if (isExcused && !this.#isUrgent) await this.#waitFor(this.#legs, EXCUSED_MS);
       const early = await this.#waitForLeader(chunks);
       const nowMs = runtime.clock.nowMs();
       const holders = this.#holders();
       if (!isExcused && holders.length === this.#legs.length && this.#legs.every(isDone)) {
-        const packets = Math.ceil(this.#checksums.length / PACKET_BYTES) || 1;
         routes.keptUp(holders, { tookMs: nowMs - startMs, packets }, nowMs);
       }
       this.#endLegs(!(isExcused && this.#isUrgent));

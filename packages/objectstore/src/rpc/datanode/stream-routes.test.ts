@@ -65,3 +65,12 @@ test('without the leader or a majority, a block goes through Raft', () => {
   routes.lagged(['b'], 0);
   assert.equal(legsOf(routes, 1), undefined);
 });
+
+test('after an excused delay, a chain is used for at most two more seconds (O-172b)', () => {
+  const routes = new StreamRoutes();
+  routes.keptUp(REQUEST.remoteIds, { tookMs: 6000, packets: 8 }, 0);
+  assert.deepEqual(legsOf(routes, 60_000), ['a', 'b', 'c']);
+  assert.equal(routes.excuses(['c'], { startMs: 60_000, packets: 8 }, 61_000), true);
+  assert.deepEqual(legsOf(routes, 62_999), ['abc']);
+  assert.deepEqual(legsOf(routes, 63_000), ['a', 'b', 'c']);
+});

@@ -3,7 +3,7 @@
  *
  * A *star* has a stream to each member. It ends when a majority has the block, and shows which
  * member lags. A *chain* leaves the writer's link only once, but runs at its slowest member's pace.
- * So a chain is used only while the latest star has shown that all members keep up.
+ * So a chain is used only while a recent star has shown that all members keep up.
  */
 
 export interface Route {
@@ -23,6 +23,11 @@ export interface RouteRequest {
   readonly isUrgent: boolean;
 }
 
+interface LateStar {
+  readonly startMs: number;
+  readonly packets: number;
+}
+
 /** How long a member that has lagged gets no stream. It doubles while the member keeps lagging. */
 const PAUSE_MS = { first: 1000, longest: 16_000 };
 /** The time between two stars is ten times the duration of one, within these limits. */
@@ -39,8 +44,8 @@ export class StreamRoutes {
   readonly #paused = new Map<string, { readonly untilMs: number; readonly pauseMs: number }>();
   #chain: { nextStarMs: number; readonly trustMs: number; readonly stallMs: number } | undefined;
   #chainPause = { untilMs: Number.NEGATIVE_INFINITY, pauseMs: 0 };
-  /** The stars with a late member since the last one in which all members kept up. */
-  #late = { count: 0, atMs: Number.NEGATIVE_INFINITY };
+  /** The stars with a late member, until all members keep up with a block as large as the last. */
+  #late = { count: 0, atMs: Number.NEGATIVE_INFINITY, packets: 0 };
 
   /** Undefined if the block must go through Raft, as the members that take streams are too few. */
   choose(
@@ -63,7 +68,7 @@ export class StreamRoutes {
   /** Every member of a star has kept up. */
   keptUp(ids: readonly string[], star: { tookMs: number; packets: number }, nowMs: number): void {
     for (const id of ids) this.#paused.delete(id);
-    this.#late.count = 0;
+    if (star.packets >= this.#late.packets) this.#late.count = 0;
     if (this.#paused.size > 0 || nowMs < this.#chainPause.untilMs) return;
     const { shortest, longest } = TRUST_MS;
     const trustMs = Math.min(longest, Math.max(shortest, STARS_APART * star.tookMs));
@@ -76,10 +81,15 @@ export class StreamRoutes {
    * garbage collection or a seek. A member that is left out for such a delay must fetch all blocks
    * of its pause, and that work makes it late again (spec: O-172b).
    */
-  excuses(ids: readonly string[], startMs: number, nowMs: number): boolean {
+  excuses(ids: readonly string[], star: LateStar, nowMs: number): boolean {
     if (ids.some((id) => this.#paused.has(id))) return false;
+    // A chain runs at the late member's pace, so the next star must soon show whether that lasts.
+    const chain = this.#chain;
+    if (chain) chain.nextStarMs = Math.min(chain.nextStarMs, nowMs + TRUST_MS.shortest);
     // The stars that are in flight together all meet the same delay.
-    if (startMs >= this.#late.atMs) this.#late = { count: this.#late.count + 1, atMs: nowMs };
+    if (star.startMs >= this.#late.atMs) {
+      this.#late = { count: this.#late.count + 1, atMs: nowMs, packets: star.packets };
+    }
     return this.#late.count <= EXCUSED_STARS;
   }
 
