@@ -83,11 +83,14 @@ async function replaceLeader(
   cluster: MixedCluster,
   kind: MemberKind,
   admin: LabClient,
-  progress: () => Promise<unknown>,
+  writers: Readonly<Record<'k' | 'j', Writer>>,
 ): Promise<void> {
+  const progress = () => Promise.all([writers.k.progress(), writers.j.progress()]);
   const old = await cluster.waitForLeaderOf(kind);
   await progress();
-  await cluster.member(old).kill();
+  // Ratis' Netty client deadlocks if it submits a request while the connection of another breaks,
+  // also when all servers are Ratis. Kontiki's client keeps its batches in flight.
+  await writers.j.singlyDuring(() => cluster.member(old).kill());
   await progress();
   const leader = await cluster.waitForLeaderOf(kind === 'java' ? 'kontiki' : 'java');
   const behind = (await cluster.member(leader).info()).lastIndex;
@@ -131,21 +134,20 @@ describe('a group of java, kontiki, kontiki', () => {
     });
     await cluster.waitForLeaderOf('java');
     const options = { transfers: true };
-    const writers = new Map([
-      ['k', new Writer(await cluster.client('kontiki'), 'k', options)],
-      ['j', new Writer(await cluster.client('java'), 'j', options)],
-    ]);
-    const progress = () => Promise.all([...writers.values()].map((writer) => writer.progress()));
+    const writers = {
+      k: new Writer(await cluster.client('kontiki'), 'k', options),
+      j: new Writer(await cluster.client('java'), 'j', options),
+    };
     const admin = await cluster.client('kontiki');
     try {
       for (const kind of ['java', 'kontiki'] as const) {
-        await replaceLeader(cluster, kind, admin, progress);
+        await replaceLeader(cluster, kind, admin, writers);
       }
     } finally {
-      for (const writer of writers.values()) await writer.stop();
+      for (const writer of Object.values(writers)) await writer.stop();
     }
     const { records } = await cluster.waitForAgreement();
-    for (const [name, writer] of writers)
+    for (const [name, writer] of Object.entries(writers))
       assert.deepEqual(writer.check(recordsOf(records, name)), []);
   });
 });

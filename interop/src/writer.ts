@@ -22,6 +22,7 @@ export interface SentWrite {
 
 /** How many surrounding records are shown with a misplaced one. */
 const NEIGHBOURS = 25;
+const BATCH_WRITES = 20;
 
 /** Writes in batches until it is stopped; every write must be acknowledged. */
 export class Writer {
@@ -31,6 +32,7 @@ export class Writer {
   readonly #done: Promise<void>;
   #stopped = false;
   #batches = 0;
+  #batchWrites = BATCH_WRITES;
   #onBatch: () => void = () => undefined;
 
   constructor(client: LabClient, name: string, options: WriterOptions = {}) {
@@ -58,10 +60,19 @@ export class Writer {
     await within(Promise.race([batch, this.#done]), 'a batch of writes');
   }
 
+  /** Keeps a single write in flight from before `action` until writes succeed again after it. */
+  async singlyDuring(action: () => Promise<void>): Promise<void> {
+    this.#batchWrites = 1;
+    await this.progress();
+    await action();
+    await this.progress();
+    this.#batchWrites = BATCH_WRITES;
+  }
+
   async #run(client: LabClient, name: string): Promise<void> {
     for (let batch = 0; !this.#stopped; batch++) {
       const prefix = `${name}-${batch}-`;
-      const answers = await client.sendMany(prefix, 20);
+      const answers = await client.sendMany(prefix, this.#batchWrites);
       const answered = new Date().toISOString().slice(11, 23);
       answers.forEach((answer, i) => {
         const text = `${prefix}${i}`;
