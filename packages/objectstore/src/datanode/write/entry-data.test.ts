@@ -2,10 +2,11 @@ import { deepEqual, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { nodeRuntime } from 'kontiki';
-import { Semaphore } from 'kontiki/internal';
+import { MessagePool, Semaphore } from 'kontiki/internal';
 import { chunkOf } from '../../model/checksums.js';
 import { StoreError } from '../../model/errors.js';
 import { Command, createRequest } from '../../proto/datanode-types.js';
+import { overwriteReturnedBuffers } from '../../rpc/loans.test-support.js';
 import { OpenBlock } from '../storage/open-block.js';
 import { Checksums } from '../threads/checksums.js';
 import { EntryData } from './entry-data.js';
@@ -147,4 +148,35 @@ test('bytes whose entry is truncated while they are verified are not stored', as
   verdict.resolve(true);
   await rejects(written, /the entry was truncated/);
   deepEqual(stored, []);
+});
+
+test('the buffer of a fetched small block is given back only after its append', async (t) => {
+  const returned = overwriteReturnedBuffers(t);
+  const expected = Buffer.alloc(100_000, 7);
+  const data = new MessagePool(nodeRuntime().timers).lend(expected.length)!;
+  data.set(expected);
+  const intact: boolean[] = [];
+  const append = async (record: { data: Uint8Array }) => {
+    await setImmediate();
+    intact.push(expected.equals(record.data));
+  };
+  const counter = { increment: () => undefined };
+  const container = {
+    ...{ id: 1, row: { state: 'open' }, find: () => undefined, load: async () => undefined },
+    packs: { append },
+  };
+  const entries = new EntryData({
+    environment: {
+      ...{ runtime: nodeRuntime(), settings: { fetchTimeoutMs: 1000 } },
+      checksums: new Checksums({ lend: () => undefined }),
+      metrics: { written: counter, fetched: counter },
+    },
+    containers: { ofPipeline: () => container },
+    connections: { to: () => ({ call: async () => ({ data }) }) },
+    ...{ fetches: new Semaphore(1), peers: () => [{ id: 'leader' }] },
+  } as never);
+  const request = createRequest(Command.PutSmallFile, 1, 1);
+  request.chunk = chunkOf(0, expected);
+  await entries.write({ index: 1 } as never, request, false);
+  deepEqual([intact, returned.count], [[true], 1]);
 });

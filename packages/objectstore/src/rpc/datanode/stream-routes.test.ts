@@ -66,7 +66,7 @@ test('without the leader or a majority, a block goes through Raft', () => {
   assert.equal(legsOf(routes, 1), undefined);
 });
 
-test('after an excused delay, a chain is used for at most two more seconds (O-172b)', () => {
+test('after an excused delay, the next star follows within two seconds (O-172b)', () => {
   const routes = new StreamRoutes();
   routes.keptUp(REQUEST.remoteIds, { tookMs: 6000, packets: 8 }, 0);
   assert.deepEqual(legsOf(routes, 60_000), ['a', 'b', 'c']);
