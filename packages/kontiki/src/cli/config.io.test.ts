@@ -130,4 +130,6 @@ test('config tells a setting that follows the load from one that is set to 0', a
   assert.match((await kontiki('config', key)).out, /size not set, follows the load {2}\(default\)/);
   const { out } = await kontiki('config', key, '-D', `${key}=0`);
   assert.match(out, /size = 0 .*default: follows the load/s);
+  const ofStreams = await kontiki('config', 'raft.netty.dataStream.client.worker-group.size');
+  assert.match(ofStreams.out, /size not set, follows the load/);
 });

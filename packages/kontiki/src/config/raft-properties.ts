@@ -45,6 +45,7 @@ export const FOLLOWS_LOAD: ReadonlySet<string> = new Set([
   'raft.grpc.server.worker-group.size',
   'raft.grpc.server.log.appender.connections',
   'raft.grpc.flow.control.window',
+  'raft.netty.dataStream.client.worker-group.size',
   'raft.netty.dataStream.server.worker-group.size',
 ]);
 const CLIENT_KEY = /^raft\.(client|netty\.client|netty\.dataStream\.client)\./;
