@@ -238,7 +238,10 @@ test('a view that is used again shows nothing of an edit that was given up', () 
   assert.deepEqual([view.size, [...view]], [1, [['a', 1]]]);
 });
 
-test('a Map advises no copy for an insertion, since that would not change the state', () => {
+/** Wine runs these tests on Node 22, because Node 26 does not start there. */
+const INSERTS = { skip: !('getOrInsert' in Map.prototype) && "this Node's Map has no getOrInsert" };
+
+test('a Map advises no copy for an insertion, which would not change the state', INSERTS, () => {
   run<Map<string, number>>(new State(new Map()), (map) => {
     for (const name of ['getOrInsert', 'getOrInsertComputed']) {
       const insert = () => Reflect.get(map, name).call(map, 'a', () => 1);
