@@ -22,6 +22,8 @@ export class S3Load {
   readonly #endpoint: S3Endpoint;
   readonly #content = new Content();
   #kept: S3Connection[] | undefined;
+  /** The number of GETs so far, by prefix. */
+  readonly #gets = new Map<string, number>();
 
   constructor(endpoint: S3Endpoint) {
     this.#endpoint = endpoint;
@@ -45,7 +47,10 @@ export class S3Load {
     });
   }
 
-  /** Goes round the first `keys` objects that `put` has written. */
+  /**
+   * Goes round the first `keys` objects that `put` has written. A call continues where the last one
+   * has stopped, so that short turns do not repeat the few keys that a server has just cached.
+   */
   get(
     prefix: string,
     keys: number,
@@ -53,7 +58,9 @@ export class S3Load {
     onHead?: (head: string) => void,
     size = OBJECT_BYTES,
   ): Promise<Timing> {
-    return this.#run(loop, async (connection, turn) => {
+    return this.#run(loop, async (connection) => {
+      const turn = this.#gets.get(prefix) ?? 0;
+      this.#gets.set(prefix, turn + 1);
       const path = `/${BUCKET}/${keyOf(prefix, turn % keys)}`;
       const verifier = this.#content.verifier(turn % keys, 0, size);
       const { head } = await connection.send({ method: 'GET', path, onData: verifier.take });
