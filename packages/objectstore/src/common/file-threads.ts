@@ -41,6 +41,14 @@ export class FileThreads {
   /** The limit of the datanode's queue of a drive, and of that of the metadata. */
   readonly depth = (): number => this.#depth;
 
+  /**
+   * The depth to which a gateway thread's reads may grow (spec: O-80g). With several drives they do
+   * not grow, because a drive that hangs would keep the file threads of the others.
+   */
+  get mostThreadReads(): number {
+    return this.#disks.size > 1 ? 0 : this.#depth;
+  }
+
   /** The warning for a pool that was not sized, or that hung drives can fill at the least depth. */
   get shortage(): string | undefined {
     if (this.#sizingWarning !== undefined) return this.#sizingWarning;

@@ -21,6 +21,8 @@ export interface DriveOptions {
   readonly state?: DriveState | undefined;
   /** The operations at a time. Default: 16. */
   readonly maxRunning?: (() => number) | undefined;
+  /** An operation leaves the queue. Its end is reported with whether others still wait. */
+  onStart?(): (hasWaiting: boolean) => void;
   /** While this holds, operations wait for as long as it takes. */
   isIndispensable?(): boolean;
   /** The drive has become slow or hung, or has ceased to be. */
@@ -145,6 +147,7 @@ export class Drive {
     const slots = operation.options?.isCompound ? 0 : 1;
     this.#usedSlots += slots;
     this.#timer ??= this.#schedule();
+    const onEnd = this.#options.onStart?.();
     try {
       const result = await operation.start();
       if (this.#pace === 'hung') await operation.options?.undo?.(result);
@@ -154,6 +157,7 @@ export class Drive {
     }
     remove();
     this.#usedSlots -= slots;
+    onEnd?.(this.#waiting.length > 0);
     if (this.#pace === 'hung') {
       if (this.#running.size > 0) return;
       this.#setPace('slow');

@@ -14,6 +14,7 @@ import { loanOf, MessagePool, unlessAborted } from 'kontiki/internal';
 import { MAX_DEPTH, readDepth } from '../../common/file-threads.js';
 import { Drive } from '../../drive/drive.js';
 import { queuedFileSystem } from '../../drive/file-systems.js';
+import { type DepthRange, GrowingDepth } from '../../drive/growing-depth.js';
 import { OpenFiles } from '../../drive/open-files.js';
 import type { BlockRef } from '../../model/blocks.js';
 import { matchesChunk } from '../../model/checksums.js';
@@ -34,11 +35,11 @@ export interface LocalDisks {
   blocks(): LocalBlocks | undefined;
   readonly fileSystem: StoreFileSystem;
   /** The reads at a time on each disk. Default: the main thread's share of the file threads. */
-  readonly readsPerDisk?: (() => number) | undefined;
+  readonly readsPerDisk?: (() => DepthRange) | undefined;
 }
 
 export interface PlacedReadsDependencies extends LocalDisks {
-  readonly runtime: Pick<Runtime, 'timers'>;
+  readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly logger: Logger;
 }
 
@@ -238,10 +239,11 @@ export class PlacedReads {
     const known = this.#disks.get(path);
     if (known !== undefined) return known;
     const { runtime, logger, fileSystem, readsPerDisk } = this.#deps;
-    const maxRunning =
-      readsPerDisk ?? (() => readDepth(fileSystem.fileThreads?.depth() ?? MAX_DEPTH));
+    const depth = readsPerDisk
+      ? new GrowingDepth(runtime.clock, readsPerDisk)
+      : { maxRunning: () => readDepth(fileSystem.fileThreads?.depth() ?? MAX_DEPTH) };
     const timeoutMs = diskTimeoutMs * DEADLINE_SHARE;
-    const drive = new Drive({ path, runtime, timeoutMs, maxRunning });
+    const drive = new Drive({ path, runtime, timeoutMs, ...depth });
     const files = new OpenFiles(queuedFileSystem(drive, fileSystem), OPEN_FILES_PER_DISK, logger);
     const disk = { drive, files };
     this.#disks.set(path, disk);

@@ -198,7 +198,7 @@ export class GatewayThread {
       localDisks: {
         blocks: () => reads,
         fileSystem: this.#platform.fileSystem,
-        readsPerDisk: drives.operationsPerDrive,
+        readsPerDisk: drives.readsPerDrive,
       },
       localPieces: (id) => (hasDatanode && id === node.id ? writes : undefined),
       localWrites: () => (hasDatanode ? writes : undefined),

@@ -91,6 +91,7 @@ function poolOf(
     setup: () => setupOf(environment, port()),
     conditions: () => ({
       driveDepth: fileThreads?.depth(),
+      mostReads: fileThreads?.mostThreadReads,
       spoolDirectory: directory.mirror.scratch.directory,
       spoolFolderId: directory.mirror.scratch.folderId,
       moves: directory.record?.moves,

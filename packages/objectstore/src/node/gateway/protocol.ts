@@ -52,6 +52,8 @@ export interface Conditions {
   readonly threads: number;
   /** The depth of `FileThreads`, from which the limits of a thread's queues derive. */
   readonly driveDepth?: number | undefined;
+  /** See `FileThreads.mostThreadReads`. */
+  readonly mostReads?: number | undefined;
   readonly spoolDirectory: string;
   /** The id of the folder that the main thread holds at that path. */
   readonly spoolFolderId?: string | undefined;

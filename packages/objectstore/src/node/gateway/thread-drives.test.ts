@@ -12,13 +12,19 @@ import { machineFileSystem } from '../../rpc/file-system.js';
 import { datanodeSettingsOf } from '../roles.js';
 import { ThreadDrives } from './thread-drives.js';
 
-/** Fills every queue of one of a node's drives, and counts the operations that reach the drive. */
-async function hang(poolSize: number, disks: number, threads: number) {
+/**
+ * Fills every queue of one of a node's drives, and counts the operations that reach the drive.
+ * With `wasQuick`, the drive answers some bursts of reads at once before it hangs.
+ */
+async function hang(poolSize: number, disks: number, threads: number, wasQuick = false) {
   let held = 0;
+  let isHung = !wasQuick;
   const real = nodeRuntime();
-  const runtime = { ...real, timers: { ...real.timers, schedule: () => ({ cancel() {} }) } };
+  const clock = { ...real.clock, nowMs: () => 0 };
+  const runtime = { ...real, clock, timers: { ...real.timers, schedule: () => ({ cancel() {} }) } };
   const fileThreads = new FileThreads(poolSize);
-  const open = () => new Promise<never>(() => held++);
+  const file = { read: async () => 0, close: async () => undefined };
+  const open = async () => (isHung ? new Promise<never>(() => held++) : file);
   const fileSystem = Object.assign(machineFileSystem(), { fileThreads, open });
   const shared = { runtime, fileSystem, timeoutMs: 1, logger: NULL_LOGGER, processId: 1 };
   const queues = new DiskQueues(
@@ -27,7 +33,11 @@ async function hang(poolSize: number, disks: number, threads: number) {
   );
   for (let n = 0; n < disks; n++) queues.at(`/${n}`);
   fileThreads.allowGatewayThreads(threads);
-  const conditions = () => ({ threads, driveDepth: fileThreads.depth() });
+  const conditions = () => ({
+    threads,
+    driveDepth: fileThreads.depth(),
+    mostReads: fileThreads.mostThreadReads,
+  });
   const ofThreads = Array.from(
     { length: threads },
     () => new ThreadDrives({ ...shared, conditions }),
@@ -39,9 +49,6 @@ async function hang(poolSize: number, disks: number, threads: number) {
     isIndispensable: () => false,
     onHung() {},
   });
-  for (const fs of [queues.fileSystem, metadata.fs, ...ofThreads.map((one) => one.at('/0'))]) {
-    for (let n = 0; n < 20; n++) void fs.open(`/0/${n}`, 'r');
-  }
   const blocks: LocalBlocks = {
     place: ({ end }) => ({
       disk: '/0',
@@ -50,19 +57,29 @@ async function hang(poolSize: number, disks: number, threads: number) {
       offset: 0,
       slices: [[0, 1, 1, 1, '']],
     }),
-    read: () => assert.fail('no read ends'),
+    read: async () => new Uint8Array(),
     noteRead() {},
   };
-  for (const readsPerDisk of [undefined, ...ofThreads.map((one) => one.operationsPerDrive)]) {
-    const reads = new PlacedReads({ ...shared, readsPerDisk, blocks: () => blocks });
-    for (let end = 1; end <= 20; end++) {
-      void reads
-        .read({ start: 0, end } as BlockRange, undefined)
-        ?.[Symbol.asyncIterator]()
-        .next();
+  const readers = [undefined, ...ofThreads.map((one) => one.readsPerDrive)].map(
+    (readsPerDisk) => new PlacedReads({ ...shared, readsPerDisk, blocks: () => blocks }),
+  );
+  const burst = async () => {
+    for (const reads of readers) {
+      for (let end = 1; end <= 20; end++) {
+        void reads
+          .read({ start: 0, end } as BlockRange, undefined)
+          ?.[Symbol.asyncIterator]()
+          .next();
+      }
     }
+    await setImmediate();
+  };
+  for (let n = 0; wasQuick && n < 3; n++) await burst();
+  isHung = true;
+  for (const fs of [queues.fileSystem, metadata.fs, ...ofThreads.map((one) => one.at('/0'))]) {
+    for (let n = 0; n < 20; n++) void fs.open(`/0/${n}`, 'r');
   }
-  await setImmediate();
+  await burst();
   return { held, shortage: fileThreads.shortage };
 }
 
@@ -75,7 +92,7 @@ test('four hung drives of eight leave file threads for the others (O-80c)', asyn
     [320, 16],
     [640, 64],
   ] as const) {
-    const { held, shortage } = await hang(pool, 8, threads);
+    const { held, shortage } = await hang(pool, 8, threads, true);
     assert.ok(4 * held <= 0.9 * pool, `${threads} threads: each drive holds ${held} of ${pool}`);
     assert.equal(shortage, undefined);
   }
@@ -84,6 +101,13 @@ test('four hung drives of eight leave file threads for the others (O-80c)', asyn
 test('the queues have their full depth where the pool allows it', async () => {
   assert.deepEqual(await hang(320, 4, 8), { held: 72, shortage: undefined });
   assert.deepEqual(await hang(32, 1, 0), { held: 40, shortage: undefined });
+});
+
+test("the threads' reads grow on a quick drive, unless the node has others (O-80g)", async () => {
+  const grown = async (disks: number) =>
+    (await hang(320, disks, 8, true)).held - (await hang(320, disks, 8)).held;
+  assert.equal(await grown(1), 8 * (16 - 2));
+  assert.equal(await grown(2), 0);
 });
 
 test('a pool that is too small gets the least depth, and is named', async () => {

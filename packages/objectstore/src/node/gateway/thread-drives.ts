@@ -3,6 +3,7 @@ import { dirname } from 'kontiki/internal';
 import { MAX_DEPTH, threadDepth } from '../../common/file-threads.js';
 import { Drive } from '../../drive/drive.js';
 import { queuedFileSystem } from '../../drive/file-systems.js';
+import type { DepthRange } from '../../drive/growing-depth.js';
 import type { StoreFileSystem } from '../../rpc/file-system.js';
 import type { S3GatewayOptions } from '../../s3/index.js';
 import type { Conditions } from './protocol.js';
@@ -11,7 +12,7 @@ export interface ThreadDrivesOptions {
   readonly runtime: Runtime;
   readonly fileSystem: StoreFileSystem;
   readonly timeoutMs: number;
-  conditions(): Pick<Conditions, 'threads' | 'driveDepth'>;
+  conditions(): Pick<Conditions, 'threads' | 'driveDepth' | 'mostReads'>;
 }
 
 /** A gateway thread's queue and deadlines for each drive (spec: O-80). */
@@ -23,8 +24,12 @@ export class ThreadDrives {
     this.#options = options;
   }
 
-  /** For its writes, and as many for its reads. */
-  readonly operationsPerDrive = (): number => {
+  readonly readsPerDrive = (): DepthRange => ({
+    least: this.#operationsPerDrive(),
+    most: this.#options.conditions().mostReads ?? MAX_DEPTH,
+  });
+
+  readonly #operationsPerDrive = (): number => {
     const { driveDepth = MAX_DEPTH, threads } = this.#options.conditions();
     return threadDepth(driveDepth, threads);
   };
@@ -37,7 +42,7 @@ export class ThreadDrives {
     const known = this.#byPath.get(path);
     if (known !== undefined) return known;
     const { runtime, fileSystem, timeoutMs } = this.#options;
-    const maxRunning = this.operationsPerDrive;
+    const maxRunning = this.#operationsPerDrive;
     const drive = new Drive({ path, runtime, timeoutMs, maxRunning });
     const queue = { drive, fs: queuedFileSystem(drive, fileSystem) };
     this.#byPath.set(path, queue);
