@@ -21,7 +21,7 @@ export interface DriveOptions {
   readonly state?: DriveState | undefined;
   /** The operations at a time. Default: 16. */
   readonly maxRunning?: (() => number) | undefined;
-  /** An operation leaves the queue. Its end is reported with whether others still wait. */
+  /** The drive calls this when an operation starts, and the returned function when it has ended. */
   onStart?(): (hasWaiting: boolean) => void;
   /** While this holds, operations wait for as long as it takes. */
   isIndispensable?(): boolean;

@@ -44,7 +44,17 @@ test('a slow operation takes the queue back to its least depth', async () => {
   const { add, round } = driveOf(3, 16);
   add(100);
   for (let n = 0; n < 3; n++) await round(1);
-  assert.deepEqual([await round(QUICK_MS), await round(QUICK_MS), await round(1)], [3, 3, 6]);
+  assert.deepEqual([await round(QUICK_MS), await round(QUICK_MS)], [3, 3]);
+});
+
+test('quick operations between slow ones, as from the page cache, earn no depth', async () => {
+  const { add, round } = driveOf(3, 16);
+  add(100);
+  await round(QUICK_MS);
+  const depths = [];
+  for (let n = 0; n < LAPSE_MS / 50; n++) depths.push(await round(50));
+  assert.deepEqual(new Set(depths.slice(0, -1)), new Set([3]));
+  assert.equal(depths.at(-1), 6);
 });
 
 test('a light load earns no depth for a later burst', async () => {
