@@ -4,6 +4,9 @@ import { fileThreadCount } from './file-threads.js';
 /** Reading, writing or syncing this much occupies a thread for long enough to delay others. */
 export const BULK_BYTES = 256 * 1_024;
 
+/** Adjacent writes are joined up to this size, so that one file does not keep a slot for long. */
+export const JOINED_BYTES_MAX = 8 * 1_024 * 1_024;
+
 /** A share of Node's thread pool, which runs its tasks in order. */
 export class BulkLane {
   readonly #waiting = new Deque<() => void>();

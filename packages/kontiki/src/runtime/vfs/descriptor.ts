@@ -13,13 +13,21 @@ import {
   writev,
 } from 'node:fs';
 import { toError } from '../../common/errors.js';
-import { BULK_BYTES, bulkLane } from './bulk-lane.js';
+import { BULK_BYTES, bulkLane, JOINED_BYTES_MAX } from './bulk-lane.js';
 import { called, type Done } from './called.js';
 import { systemCodeOf } from './errors.js';
 import { retryOnExhaustion } from './retries.js';
 
 /** Node rejects larger reads. */
 const READ_MAX_BYTES = 1 << 30;
+
+/** Adjacent writes that wait in the bulk lane as one task. */
+interface JoinedWrite {
+  readonly position: number;
+  readonly buffers: Uint8Array[];
+  byteCount: number;
+  readonly outcome: PromiseWithResolvers<void>;
+}
 
 /** The buffers without their first `count` bytes. */
 function withoutPrefix(buffers: readonly Uint8Array[], count: number): Uint8Array[] {
@@ -55,6 +63,8 @@ export class Descriptor {
   /** True if something was written since the last fsync, so that closing may block. */
   #isWritten = false;
   #unsyncedBytes = 0;
+  /** The latest bulk write, until it starts. */
+  #waitingWrite: JoinedWrite | undefined;
   #fd: number;
 
   private constructor(fd: number, mayHang: boolean) {
@@ -93,6 +103,7 @@ export class Descriptor {
     if (left === 0) return Promise.resolve();
     this.#isWritten = true;
     this.#unsyncedBytes += left;
+    if (this.#isBulk(left)) return this.#writeBulk(buffers, position, left);
     return this.#run(left, (done) => this.#write(buffers, position, left, done));
   }
 
@@ -141,6 +152,32 @@ export class Descriptor {
     else closeSync(fd);
   }
 
+  /**
+   * A write that continues a waiting one joins it, and both succeed or fail together. The lane
+   * starts a task only when this thread has seen another one end. Without joins, a busy thread
+   * would therefore finish only three writes per tick, and could batch little of what follows them.
+   */
+  #writeBulk(buffers: readonly Uint8Array[], position: number, byteCount: number): Promise<void> {
+    const waiting = this.#waitingWrite;
+    if (
+      waiting !== undefined &&
+      waiting.position + waiting.byteCount === position &&
+      waiting.byteCount + byteCount <= JOINED_BYTES_MAX
+    ) {
+      for (const buffer of buffers) waiting.buffers.push(buffer);
+      waiting.byteCount += byteCount;
+      return waiting.outcome.promise;
+    }
+    const outcome = Promise.withResolvers<void>();
+    const joined = { position, buffers: [...buffers], byteCount, outcome };
+    this.#waitingWrite = joined;
+    this.#run(byteCount, (done) => {
+      if (this.#waitingWrite === joined) this.#waitingWrite = undefined;
+      this.#write(joined.buffers, position, joined.byteCount, done);
+    }).then(outcome.resolve, outcome.reject);
+    return outcome.promise;
+  }
+
   #write(buffers: readonly Uint8Array[], at: number, left: number, done: Done<void>): void {
     const written = (error: NodeJS.ErrnoException | null, count: number): void => {
       if (error !== null || count === left) done(error);
@@ -158,10 +195,14 @@ export class Descriptor {
     return this.#run(byteCount, (done) => call(this.#fd, done));
   }
 
+  #isBulk(byteCount: number): boolean {
+    return !this.mayHang && byteCount >= BULK_BYTES && this.#fd >= 0;
+  }
+
   /** Runs an operation that moves `byteCount` bytes. */
   #run<T = void>(byteCount: number, start: (done: Done<T>) => void): Promise<T> {
     this.#running++;
-    const lane = !this.mayHang && byteCount >= BULK_BYTES && this.#fd >= 0 ? bulkLane() : undefined;
+    const lane = this.#isBulk(byteCount) ? bulkLane() : undefined;
     return new Promise<T>((resolve, reject) => {
       const done = (error: NodeJS.ErrnoException | null, value?: T): void => {
         lane?.leave();
