@@ -174,6 +174,31 @@ describe('the elastic pool', () => {
     });
   }
 
+  it('logs the end of its threads to the member that got their start', { skip }, async () => {
+    const setup = testPool();
+    const loggerOf = (lines: string[]) => ({
+      isEnabled: () => true,
+      log: (_level: string, text: string) => void lines.push(text),
+    });
+    const [ofIdle, ofBusy]: [string[], string[]] = [[], []];
+    const idle = { logger: loggerOf(ofIdle), threads: [], flows: () => [], follow() {} };
+    const flow = { thread: undefined, bytesPerSecond: 1e8, costsRetry: false, moveTo() {} };
+    const flows = () => (setup.machine.mainIsBusy ? [flow] : []);
+    const busy = { ...idle, logger: loggerOf(ofBusy), flows };
+    await using stack = new AsyncDisposableStack();
+    stack.defer(() => setup.pool.stopped());
+    for (const member of [idle, busy]) {
+      setup.pool.join(member);
+      stack.defer(() => setup.pool.leave(member));
+    }
+    setup.machine.mainIsBusy = true;
+    await until('threads', () => setup.pool.serving.length > 0);
+    setup.machine.mainIsBusy = false;
+    await until('no thread', () => setup.pool.threadCount === 0);
+    assert.deepEqual(ofIdle, []);
+    assert.match(ofBusy.join('\n'), /now runs on 2 I\/O threads.*0 I\/O threads remain/s);
+  });
+
   const failures = {
     'at once': () => {
       throw new Error('EAGAIN');

@@ -73,6 +73,7 @@ export class ElasticPool implements MemberPool {
   #retryPauseChecks: number = RETRY_PAUSE_CHECKS[0];
   #startedCount = 0;
   #hasWarned = false;
+  #loggingMember: PoolMember | undefined;
 
   constructor(machine: PoolMachine) {
     this.#machine = machine;
@@ -117,6 +118,7 @@ export class ElasticPool implements MemberPool {
 
   /** The threads end with the last member. */
   leave(member: PoolMember): void {
+    if (this.#loggingMember === member) this.#loggingMember = undefined;
     if (!this.#members.delete(member) || this.#members.size > 0) return;
     this.#timer?.cancel();
     this.#timer = undefined;
@@ -264,10 +266,15 @@ export class ElasticPool implements MemberPool {
     this.#stopping.add(stopping);
   }
 
-  /** The pool writes to the log of a member with bulk traffic, or else of its oldest member. */
+  /**
+   * The pool writes to the log of a member with bulk traffic. Without such traffic it keeps the
+   * member of its last line, so that one log shows both the start and the end of the threads.
+   */
   #log(...line: Parameters<Logger['log']>): void {
     const members = [...this.#members];
-    (members.find((member) => member.flows().length > 0) ?? members[0])?.logger.log(...line);
+    this.#loggingMember =
+      members.find((member) => member.flows().length > 0) ?? this.#loggingMember ?? members[0];
+    this.#loggingMember?.logger.log(...line);
   }
 }
 
