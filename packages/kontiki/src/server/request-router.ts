@@ -45,6 +45,13 @@ export class RequestRouter implements RaftServerHandler {
     this.#warnings.warn(`refused a request of ${from}: ${error.message}`, from);
   }
 
+  onMalformed(address: string, error: Error): void {
+    const text = `refused a malformed request from ${address}: ${error.message}`;
+    const next = 'Check the log of the server at that address';
+    // The sender retries, and a new connection has another port.
+    this.#warnings.warn(`${text}. ${next}`, `malformed ${address.replace(/:\d+$/, '')}`);
+  }
+
   identityCheckOf(groupId: RaftGroupId): RequestCheck | undefined {
     return this.#finder.findDivision(groupId)?.identityCheck;
   }

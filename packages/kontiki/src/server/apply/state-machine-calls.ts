@@ -65,6 +65,11 @@ export class StateMachineCalls {
     });
   }
 
+  /** The name of the oldest pending call that has one of these names. */
+  oldestOf(names: readonly string[]): string | undefined {
+    return this.#open.values().find(({ what }) => names.includes(what))?.what;
+  }
+
   /** Resolves when every call whose name starts with `prefix` has completed or been abandoned. */
   settled(prefix = ''): Promise<void> {
     return new Promise((resolve) => {

@@ -4,10 +4,12 @@ import type { DivisionContext } from './division-context.js';
 
 type StallWatchDependencies = Pick<
   DivisionContext,
-  'config' | 'engine' | 'isRunning' | 'logger' | 'nowMs'
+  'calls' | 'config' | 'engine' | 'isRunning' | 'logger' | 'nowMs'
 >;
 
 const INTERVAL_MS = 100;
+/** An entry counts as stored only after these calls have finished. */
+const STORING_CALLS = ['dataApi.write', 'dataApi.flush', 'dataApi.truncate'];
 
 /** Says which step of the write path has stopped on this member, for its operator. */
 export class StallWatch {
@@ -28,15 +30,17 @@ export class StallWatch {
 
   update(nowMs: number, hasStartingWrites: boolean): void {
     if (nowMs - this.#lookedAtMs < INTERVAL_MS) return;
-    const { config, engine, isRunning, logger } = this.#deps;
+    const { calls, config, engine, isRunning, logger } = this.#deps;
     const { stallTimeoutMs } = config.engine;
     this.#watchedMs += Math.min(nowMs - this.#lookedAtMs, stallTimeoutMs / 2);
     this.#lookedAtMs = nowMs;
     const { lastIndex, flushIndex, commitIndex, appliedIndex } = engine;
     const isLeader = engine.role === RaftPeerRole.LEADER;
     const { flush, apply, commit, start } = this.#steps;
+    const call = calls.oldestOf(STORING_CALLS);
+    const storage = call === undefined ? 'its disk' : `its disk or ${call}`;
     const steps = [
-      [flush, flushIndex, lastIndex, 'its disk does not store'],
+      [flush, flushIndex, lastIndex, `${storage} does not store`],
       [apply, appliedIndex, commitIndex, 'its state machine does not apply'],
       [commit, commitIndex, isLeader ? lastIndex : -1, 'no quorum stores'],
       [

@@ -14,6 +14,7 @@ import { checkAddressee } from './addressee.js';
 import type { AppendSink, RaftServerHandler } from './handler.js';
 import { type Admission, admit, type RequestCheck } from './identity-check.js';
 import { LentMessages } from './lent-messages.js';
+import { decodeOrReport } from './malformed.js';
 import { statusOfError } from './status.js';
 
 /** The maximum number of group ids that a stream caches. */
@@ -131,7 +132,7 @@ export class AppendEntriesStream implements StreamListener {
     let request: AppendEntriesRequestMessage;
     let groupId: RaftGroupId;
     try {
-      request = decodeAppendEntriesRequest(message);
+      request = decodeOrReport(this.#handler, this.#stream, message, decodeAppendEntriesRequest);
       if (request.requestorId === '') throw new IllegalStateException('requestorId is empty');
       checkAddressee(this.#handler, request);
       groupId = this.#groupOf(request.raftGroupId);

@@ -71,6 +71,8 @@ export interface RaftServerHandler {
   readonly id: RaftPeerId;
   /** A request that `from` meant for another server was refused with `error`. */
   onMisrouted?(from: RaftPeerId, error: Error): void;
+  /** A request from the server at `address` was refused, because it could not be decoded. */
+  onMalformed?(address: string, error: Error): void;
   /** The identity check of a group; undefined unless the group runs here. */
   identityCheckOf?(groupId: RaftGroupId): RequestCheck | undefined;
   /** Whether a group's state machine keeps no views of the data that it is given. */

@@ -11,6 +11,7 @@ import { OK_STATUS, type ServerStream, type StreamListener } from '../../transpo
 import { checkAddressee } from './addressee.js';
 import type { InstallSnapshotAnswer, RaftServerHandler } from './handler.js';
 import { admit } from './identity-check.js';
+import { decodeOrReport } from './malformed.js';
 import { statusOfError } from './status.js';
 
 const REFUSED = {
@@ -63,7 +64,7 @@ export class InstallSnapshotStream implements StreamListener {
     }
     let request: InstallSnapshotRequest;
     try {
-      request = decodeInstallSnapshotRequest(message);
+      request = decodeOrReport(this.#handler, this.#stream, message, decodeInstallSnapshotRequest);
       checkAddressee(this.#handler, request);
     } catch (error) {
       this.#end(toError(error));

@@ -16,6 +16,7 @@ import { AppendEntriesStream } from './append-entries-receiver.js';
 import type { RaftServerHandler } from './handler.js';
 import { admit } from './identity-check.js';
 import { InstallSnapshotStream } from './install-snapshot-receiver.js';
+import { decodeOrReport } from './malformed.js';
 import { Paths } from './method-paths.js';
 import { statusOfError } from './status.js';
 
@@ -42,7 +43,7 @@ export class RaftServerProtocolService {
   }
 
   #requestVote(call: ServerCall): void {
-    const request = decodeRequestVoteRequest(call.request);
+    const request = decodeOrReport(this.#handler, call, call.request, decodeRequestVoteRequest);
     const vote = {
       candidateId: request.requestorId,
       candidateTerm: request.candidateTerm,
@@ -68,7 +69,7 @@ export class RaftServerProtocolService {
   }
 
   #readIndex(call: ServerCall): void {
-    const request = decodeReadIndexRequest(call.request);
+    const request = decodeOrReport(this.#handler, call, call.request, decodeReadIndexRequest);
     const replyOf = (head: ServerRpc, index?: number) =>
       encodeReadIndexReply({
         ...head,
@@ -85,7 +86,12 @@ export class RaftServerProtocolService {
   }
 
   #startLeaderElection(call: ServerCall): void {
-    const request = decodeStartLeaderElectionRequest(call.request);
+    const request = decodeOrReport(
+      this.#handler,
+      call,
+      call.request,
+      decodeStartLeaderElectionRequest,
+    );
     const { groupId, requestorId, leaderLastEntry } = request;
     const replyOf = (head: ServerRpc, accepted = false) =>
       encodeStartLeaderElectionReply({ ...head, accepted });

@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type RpcStatus, type ServerCall, type ServerStream, StatusCode } from '../../transport.js';
+import type { RaftServerHandler } from './handler.js';
+import { RaftServerProtocolService } from './raft-server-protocol-service.js';
+
+test('each method between servers reports a malformed request, and refuses it', () => {
+  const reports: string[] = [];
+  const refusals: number[] = [];
+  const handler: Partial<RaftServerHandler> = {
+    onMalformed: (address, error) => void reports.push(`${address} ${error.message}`),
+  };
+  const { unary = {}, streams = {} } = new RaftServerProtocolService(handler as RaftServerHandler)
+    .definition;
+  const request = new Uint8Array(20).fill(0xff);
+  const peer = { remoteAddress: 'n1:7' };
+  const refuse = ({ code }: RpcStatus) => void refusals.push(code);
+  for (const serve of Object.values(unary)) {
+    serve({ request, peer, fail: refuse } as unknown as ServerCall);
+  }
+  for (const open of Object.values(streams)) {
+    open({ peer, end: refuse } as unknown as ServerStream).onMessage(request);
+  }
+  assert.equal(reports.length, 5);
+  for (const report of reports) assert.match(report, /^n1:7 .*(10 bytes|varint)/);
+  assert.equal(refusals.filter((code) => code !== StatusCode.OK).length, 5);
+});
