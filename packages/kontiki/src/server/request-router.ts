@@ -47,7 +47,7 @@ export class RequestRouter implements RaftServerHandler {
 
   onMalformed(address: string, error: Error): void {
     const text = `refused a malformed request from ${address}: ${error.message}`;
-    const next = 'Check the log of the server at that address';
+    const next = 'Check the log of the server on that host';
     // The sender retries, and a new connection has another port.
     this.#warnings.warn(`${text}. ${next}`, `malformed ${address.replace(/:\d+$/, '')}`);
   }

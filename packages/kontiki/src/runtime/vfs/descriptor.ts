@@ -155,7 +155,8 @@ export class Descriptor {
   /**
    * A write that continues a waiting one joins it, and both succeed or fail together. The lane
    * starts a task only when this thread has seen another one end. Without joins, a busy thread
-   * would therefore finish only three writes per tick, and could batch little of what follows them.
+   * would therefore finish only one write per slot in each tick, which is three in Node's default
+   * pool, and could batch little of the work that follows the writes.
    */
   #writeBulk(buffers: readonly Uint8Array[], position: number, byteCount: number): Promise<void> {
     const waiting = this.#waitingWrite;

@@ -132,10 +132,8 @@ export class AppendEntriesStream implements StreamListener {
     let request: AppendEntriesRequestMessage;
     let groupId: RaftGroupId;
     try {
-      request = decodeOrReport(this.#handler, this.#stream, message, decodeAppendEntriesRequest);
-      if (request.requestorId === '') throw new IllegalStateException('requestorId is empty');
+      ({ request, groupId } = decodeOrReport(this.#handler, this.#stream, message, this.#decode));
       checkAddressee(this.#handler, request);
-      groupId = this.#groupOf(request.raftGroupId);
       request = this.#lent.ofLeader(message, request, groupId);
     } catch (error) {
       this.#end(toError(error));
@@ -233,6 +231,15 @@ export class AppendEntriesStream implements StreamListener {
     this.#isFull = true;
     this.#stream.pause();
   }
+
+  /** Also throws if the request names no sender, or has an invalid group id. */
+  readonly #decode = (
+    message: Uint8Array,
+  ): { request: AppendEntriesRequestMessage; groupId: RaftGroupId } => {
+    const request = decodeAppendEntriesRequest(message);
+    if (request.requestorId === '') throw new IllegalStateException('requestorId is empty');
+    return { request, groupId: this.#groupOf(request.raftGroupId) };
+  };
 
   #groupOf(bytes: Uint8Array): RaftGroupId {
     const known = this.#groups.get(bytes);
