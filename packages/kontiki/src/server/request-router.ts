@@ -14,6 +14,7 @@ import type {
   ReplySink,
 } from '../rpc/ratis/server/handler.js';
 import type { RequestCheck } from '../rpc/ratis/server/identity-check.js';
+import { forbidTransfer } from '../runtime/forbid-transfer.js';
 import type { AdminRequests } from './admin-requests.js';
 import type { Division } from './division/division.js';
 
@@ -61,6 +62,7 @@ export class RequestRouter implements RaftServerHandler {
   }
 
   submitClientRequest(request: RaftClientRequest, sink: ReplySink): void {
+    forbidTransfer(request.message);
     // Every request passes here, so the usual case allocates nothing.
     const found = this.#finder.findDivision(request.groupId);
     if (found !== undefined) {
@@ -91,6 +93,10 @@ export class RequestRouter implements RaftServerHandler {
     request: AppendEntriesRequestMessage,
     sink: AppendSink,
   ): void {
+    for (const { stored, data } of request.entries) {
+      forbidTransfer(stored);
+      if (data !== undefined) forbidTransfer(data);
+    }
     this.#route(
       groupId,
       (division) => division.appendEntries(request, sink),

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { markAsUntransferable } from 'node:worker_threads';
 import { isMemberFailure } from './member-failure.js';
 
 test('failures of a disk or a database are told from errors of an input, also as causes', () => {
@@ -11,5 +12,16 @@ test('failures of a disk or a database are told from errors of an input, also as
   assert.deepEqual(
     [778, 2067].map((errcode) => wrapped({ code: 'ERR_SQLITE_ERROR', errcode })),
     [true, false],
+  );
+});
+
+test('a refused transfer is a failure of the member, and a value that cannot be cloned is not', () => {
+  const buffer = new ArrayBuffer(8);
+  markAsUntransferable(buffer);
+  assert.throws(() => structuredClone(buffer, { transfer: [buffer] }), isMemberFailure);
+  assert.throws(() => buffer.transfer(), isMemberFailure);
+  assert.throws(
+    () => structuredClone(function transfer() {}),
+    (error) => !isMemberFailure(error),
   );
 });

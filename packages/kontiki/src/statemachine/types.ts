@@ -99,7 +99,7 @@ export interface TransactionContext {
   readonly clientRequest: RaftClientRequest | undefined;
   /**
    * The bytes to append to the log; defaults to the request's message. The leader may set it in
-   * `startTransaction`.
+   * `startTransaction`. Do not modify these bytes, because the log's cache may share them.
    */
   logData: Uint8Array;
   /** Large data stored outside the log. The leader may set it in `startTransaction`. */

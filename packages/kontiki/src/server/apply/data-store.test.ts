@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualRuntime } from '../../common/manual-runtime.test-support.js';
 import type { LogEntry } from '../../proto/wire/types.js';
-import { MessagePool } from '../../rpc/message-pool.js';
 import type { StateMachineDataApi } from '../../statemachine/types.js';
 import { DataStore } from './data-store.js';
 import { StateMachineCalls } from './state-machine-calls.js';
@@ -40,17 +39,4 @@ test('no data is read from a paused state machine', async () => {
   assert.deepEqual(calls, ['read', 'read']);
   answer();
   assert.equal((await meanwhile).length, 1);
-});
-
-test('a state machine cannot transfer a lent buffer, which the server still needs', async () => {
-  const { runtime } = new ManualRuntime();
-  const data = new MessagePool(runtime.timers).lend(100_000)!;
-  const api = {
-    borrowsData: true,
-    write: async () => void structuredClone(data, { transfer: [data.buffer] }),
-  };
-  const store = new DataStore(api as never, new StateMachineCalls(runtime));
-  store.bind({ forWrite: () => ({}) } as never);
-  await assert.rejects(store.write({ index: 1, data } as LogEntry), /Cannot transfer/);
-  assert.equal(data.length, 100_000);
 });

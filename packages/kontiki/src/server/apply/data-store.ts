@@ -1,4 +1,3 @@
-import { markAsUntransferable } from 'node:worker_threads';
 import { lastingBytes, loanOf } from '../../common/loans.js';
 import type { LogEntry } from '../../proto/wire/types.js';
 import { UnsupportedOperationException } from '../../protocol/exceptions.js';
@@ -65,8 +64,6 @@ export class DataStore implements LogDataStore {
     if (transaction === undefined)
       throw new Error('data is written before the division has started');
     const loan = loanOf(entry.data)?.retain();
-    // A transfer to a worker would empty the buffer, which other entries and the appenders share.
-    if (loan !== undefined) markAsUntransferable((entry.data as Uint8Array).buffer);
     const written = this.#calls.wait('dataApi.write', this.#api.write(entry, transaction));
     const release = (): void => loan?.release();
     if (loan !== undefined) written.then(release, release);

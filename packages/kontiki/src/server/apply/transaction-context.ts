@@ -4,6 +4,7 @@ import { stateMachineBodyOf } from '../../proto/wire/index.js';
 import type { LogEntry, StateMachineBody } from '../../proto/wire/types.js';
 import type { RaftPeerRole } from '../../protocol/peer.js';
 import type { RaftClientRequest } from '../../protocol/requests.js';
+import { forbidTransfer } from '../../runtime/forbid-transfer.js';
 import type { DataStreamSink } from '../../statemachine/stream-api.js';
 import type { TransactionContext } from '../../statemachine/types.js';
 
@@ -45,6 +46,7 @@ export class Transaction implements TransactionContext {
 
   /** For all other cases: creates the context from a log entry. */
   static ofEntry(role: RaftPeerRole, entry: LogEntry): Transaction {
+    forbidTransfer(entry.stored);
     return new Transaction(role, undefined, undefined, entry);
   }
 
@@ -56,6 +58,8 @@ export class Transaction implements TransactionContext {
     const data = this.#logData ?? this.body?.logData ?? new Uint8Array(0);
     if (this.#logEntry === undefined) return data;
     this.#logData = unpinned(data);
+    // Small copies share a buffer too.
+    if (this.#logData !== data) forbidTransfer(this.#logData);
     return this.#logData;
   }
 
@@ -69,6 +73,7 @@ export class Transaction implements TransactionContext {
 
   /** Called when the entry has been assigned its index. */
   setLogEntry(entry: LogEntry): void {
+    forbidTransfer(entry.stored);
     this.#logEntry = entry;
     // The entry has a copy that the state machine may keep.
     if (this.#loan !== undefined) this.#logData = undefined;

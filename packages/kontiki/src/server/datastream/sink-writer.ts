@@ -1,5 +1,6 @@
 import { Deque } from '../../common/deque.js';
 import type { Packet } from '../../rpc/datastream/types.js';
+import { forbidTransfer } from '../../runtime/forbid-transfer.js';
 import type { DataStreamSink } from '../../statemachine/stream-api.js';
 import type { LocalStream } from './local-stream.js';
 import type { StreamEnvironment } from './types.js';
@@ -87,6 +88,7 @@ export class SinkWriter {
 
 /** Web APIs such as `crypto.subtle` refuse the memory that I/O threads share. */
 export function chunkFor(sink: DataStreamSink, data: Uint8Array): Uint8Array {
+  forbidTransfer(data);
   const mustCopy = data.buffer instanceof SharedArrayBuffer && sink.acceptsSharedMemory !== true;
   return mustCopy ? Buffer.from(data) : data;
 }

@@ -20,6 +20,7 @@ import { streamKey } from '../../rpc/datastream/packet-codec.js';
 import type { StreamChannels } from '../../rpc/datastream/stream-channels.js';
 import type { Packet, PacketConnection, PacketListener } from '../../rpc/datastream/types.js';
 import type { PeerIdentity } from '../../rpc/transport.js';
+import { forbidTransfer } from '../../runtime/forbid-transfer.js';
 import { IncomingStream } from './incoming-stream.js';
 import { ReadSender } from './read-sender.js';
 import { serveFetch, serveQuery, streamsOf } from './read-service.js';
@@ -159,6 +160,7 @@ export class StreamService {
     const fetch = unwrapFetch(wire);
     const isFetch = fetch !== undefined;
     const request = clientRequestFromWire(fetch ?? wire);
+    forbidTransfer(request.message);
     const isForwarded = request.serverId !== environment.selfId;
     const role = isFetch || isForwarded ? 'peer' : 'client';
     checkAccess(role, sender.identity);
