@@ -15,7 +15,7 @@ test('failures of a disk or a database are told from errors of an input, also as
   );
 });
 
-test('a refused transfer is a failure of the member, and a value that cannot be cloned is not', () => {
+test('a refused transfer is a failure of the member, and a refused clone is not', () => {
   const buffer = new ArrayBuffer(8);
   markAsUntransferable(buffer);
   assert.throws(() => structuredClone(buffer, { transfer: [buffer] }), isMemberFailure);

@@ -110,10 +110,13 @@ export const FromThread = {
   ASKED: 21,
 } as const;
 
-/** Bytes that are copied into the batch or are in shared memory already, or a slab. */
+/**
+ * Bytes that are copied into the batch or are in shared memory already, or a slab. A `bigint` is
+ * the address of a buffer of the main thread.
+ */
 export type LargePart =
   | Uint8Array
-  | readonly [slab: number, memory: SharedArrayBuffer, byteCount: number, offset: number];
+  | readonly [slab: number, memory: SharedArrayBuffer | bigint, byteCount: number, offset: number];
 
 export interface StreamOptions {
   /** On the clock that all threads share (`Clock.nowMs`). */

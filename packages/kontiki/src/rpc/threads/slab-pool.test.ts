@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { markAsUntransferable } from 'node:worker_threads';
 import { Loan, loanOf } from '../../common/loans.js';
+import { forbidTransfer } from '../../runtime/forbid-transfer.js';
 import { SlabPool } from './slab-pool.js';
 
 const PAYLOAD_BYTES = 100_000;
@@ -56,4 +58,18 @@ it('lent shared memory is not copied, and stays lent until its slab is released'
   pool.release(slab.id);
   assert.equal(returns, 1);
   assert.notEqual(pool.lease(new Uint8Array(PAYLOAD_BYTES)).memory, memory);
+});
+
+it('a buffer that can still be transferred, resized or freed by its owner is copied', () => {
+  const ofApplication = new Uint8Array(PAYLOAD_BYTES);
+  const ofAddon = new Uint8Array(PAYLOAD_BYTES);
+  markAsUntransferable(ofAddon.buffer);
+  forbidTransfer(ofAddon);
+  const memory = new ArrayBuffer(PAYLOAD_BYTES, { maxByteLength: PAYLOAD_BYTES });
+  const resizable = new Uint8Array(memory);
+  forbidTransfer(resizable);
+  const pool = new SlabPool();
+  for (const bytes of [ofApplication, ofAddon, resizable]) {
+    assert.ok(pool.lease(bytes).memory instanceof SharedArrayBuffer);
+  }
 });

@@ -1,23 +1,28 @@
-import { type Loan, loanOf } from '../../common/loans.js';
+import { loanOf } from '../../common/loans.js';
 import type { Timers } from '../../common/runtime.js';
+import { addressOf } from '../../runtime/addresses.js';
 import { copyInto } from '../../runtime/copy-into.js';
 import { allocateShared } from '../../runtime/page-aligned.js';
 import { BufferPool, roundedCapacity } from '../buffer-pool.js';
 
 export interface Lease {
   readonly id: number;
-  readonly memory: SharedArrayBuffer;
-  /** Where the bytes begin in it. */
+  /** Shared memory, or the address of a buffer of this thread. */
+  readonly memory: SharedArrayBuffer | bigint;
+  /** Where the bytes begin in that memory. */
   readonly offset: number;
 }
 
-/** Shared memory that other threads read from, with its number of readers. */
+/** Memory that other threads read from, with its number of readers. */
 interface Slab extends Lease {
   users: number;
-  /** Another copy of `source` is not needed while this one is in use. */
+  /**
+   * The leased bytes, while the slab is in use. This reference keeps an address valid, and shows
+   * that a copy need not be made again.
+   */
   source: Uint8Array | undefined;
-  /** Of memory that is not the pool's. */
-  readonly loan: Loan | undefined;
+  /** Called when the last reader has finished. */
+  readonly free: () => void;
 }
 
 /** The maximum total size of the free slabs that are kept for reuse. */
@@ -28,9 +33,10 @@ const SLAB_BYTES_MIN = 16 * 1_024;
 
 /**
  * Holds payloads on their way to event-loop threads. The log and the state machine keep their
- * buffers, so these cannot be transferred; a buffer is copied once for all peers that get it at the
- * same time. V8 ignores shared memory when it schedules garbage collection, so slabs are
- * reference-counted here and reused as soon as they are written.
+ * buffers, so these cannot be transferred. Threads read the server's own buffers in place. Any
+ * other buffer is copied once for all peers that get it at the same time. V8 ignores shared memory
+ * when it schedules garbage collection, so slabs are reference-counted here and reused as soon as
+ * they are written.
  */
 export class SlabPool {
   readonly #inUse = new Map<number, Slab>();
@@ -52,34 +58,26 @@ export class SlabPool {
     return this.#inUse.size;
   }
 
-  /** A slab with `bytes`, for one more reader. Lent shared memory is retained and not copied. */
+  /** A slab with `bytes`, for one more reader. */
   lease(bytes: Uint8Array): Lease {
-    const { buffer, byteOffset: offset } = bytes;
+    const { buffer, byteOffset } = bytes;
     const loan = loanOf(bytes);
-    if (loan !== undefined && buffer instanceof SharedArrayBuffer) {
-      const id = this.#nextId++;
-      const slab = { id, memory: buffer, offset, users: 1, source: undefined, loan: loan.retain() };
-      this.#inUse.set(id, slab);
-      return slab;
+    const memory = buffer instanceof SharedArrayBuffer ? loan && buffer : addressOf(buffer);
+    if (memory !== undefined) {
+      loan?.retain();
+      return this.#add(bytes, memory, byteOffset, () => loan?.release());
     }
-    const same = this.#bySource.get(bytes.buffer);
+    const same = this.#bySource.get(buffer);
     if (same !== undefined && isSame(same, bytes)) {
       same.users++;
       return same;
     }
     const copy = this.#buffers.take(bytes.length);
     copyInto(copy, 0, bytes);
-    const memory = copy.buffer as SharedArrayBuffer;
-    const slab = {
-      id: this.#nextId++,
-      memory,
-      offset: 0,
-      users: 1,
-      source: bytes,
-      loan: undefined,
-    };
-    this.#inUse.set(slab.id, slab);
-    this.#bySource.set(bytes.buffer, slab);
+    const shared = copy.buffer as SharedArrayBuffer;
+    const giveBack = (): void => this.#buffers.give(new Uint8Array(shared, 0, shared.byteLength));
+    const slab = this.#add(bytes, shared, 0, giveBack);
+    this.#bySource.set(buffer, slab);
     return slab;
   }
 
@@ -91,9 +89,13 @@ export class SlabPool {
     if (slab.users > 0) return;
     this.#inUse.delete(id);
     slab.source = undefined;
-    const { memory, loan } = slab;
-    if (loan === undefined) this.#buffers.give(new Uint8Array(memory, 0, memory.byteLength));
-    else loan.release();
+    slab.free();
+  }
+
+  #add(source: Uint8Array, memory: Lease['memory'], offset: number, free: () => void): Slab {
+    const slab = { id: this.#nextId++, memory, offset, users: 1, source, free };
+    this.#inUse.set(slab.id, slab);
+    return slab;
   }
 }
 

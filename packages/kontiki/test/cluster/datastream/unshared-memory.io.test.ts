@@ -4,17 +4,19 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { test } from 'node:test';
 import { BaseStateMachine, RoutingTable, type TransactionContext } from '#src/index.js';
+import { ThreadedTransport } from '#src/rpc/threads/transport.js';
 import { MiniCluster } from '#src/testing/mini-cluster.js';
 import { startStreamCluster } from './stream-machine.test-support.js';
 
 const THREADS = {
-  'raft.grpc.server.worker-group.size': 1,
-  'raft.grpc.client.worker-group.size': 1,
   'raft.netty.dataStream.server.worker-group.size': 1,
   'raft.netty.dataStream.client.worker-group.size': 1,
 };
 
-test('no hook and no reply gets shared memory from an I/O thread', async () => {
+test('no hook and no reply gets shared memory from an I/O thread', async (t) => {
+  // A cluster ignores the settings for gRPC's threads, because it brings its own transport.
+  const transport = new ThreadedTransport({ clientThreads: 1, serverThreads: 1 });
+  t.after(() => transport.close());
   const [seen, shared] = [new Set<string>(), new Set<string>()];
   const look = (where: string, bytes: Uint8Array | undefined): Uint8Array => {
     assert.ok(bytes !== undefined && bytes.length > 0, where);
@@ -48,7 +50,7 @@ test('no hook and no reply gets shared memory from an I/O thread', async () => {
     }
   }
   await using cluster = await MiniCluster.start({
-    ...{ stateMachine: () => new Echo(), rpc: 'grpc', dataStreams: true },
+    ...{ stateMachine: () => new Echo(), rpc: 'grpc', dataStreams: true, transport },
     options: THREADS,
   });
   await cluster.waitForLeader();

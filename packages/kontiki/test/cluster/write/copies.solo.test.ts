@@ -1,11 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FileStoreClient, FileStoreStateMachine, layOutWrite } from '#src/examples/index.js';
+import { ThreadedTransport } from '#src/rpc/threads/transport.js';
+import { mayCallC } from '#src/runtime/foreign-functions.js';
 import { LASTING_LEADER } from '#src/testing/cluster/leader-helpers.test-support.js';
 import { MiniCluster } from '#src/testing/mini-cluster.js';
 import ForgetfulMachine from './forgetful-machine.test-support.js';
 
 const PAYLOAD_BYTES = 1 << 20;
+const skip = !mayCallC() && 'this Node has no `node:ffi`';
 
 /** Counts the bytes that JavaScript copies between buffers, in large copies only. */
 class CopyMeter {
@@ -91,4 +94,25 @@ test('a large entry of the log is copied once more, by the leader that encodes i
     await cluster.waitForAgreement();
   });
   assert.ok(copies > 7.9 && copies < 8.1, `${copies} copies of a payload`);
+});
+
+test('I/O threads send a large entry without a copy in the main thread', { skip }, async (t) => {
+  const transport = new ThreadedTransport({ clientThreads: 1, serverThreads: 1 });
+  t.after(() => transport.close());
+  await using cluster = await MiniCluster.start({
+    stateMachine: () => new ForgetfulMachine(),
+    rpc: 'grpc',
+    options: LASTING_LEADER,
+    transport,
+  });
+  await using client = cluster.client();
+  const value = new Uint8Array(PAYLOAD_BYTES);
+  const write = async () => {
+    await client.io().send(value);
+    await cluster.waitForAgreement();
+  };
+  await write();
+  // The client copies twice, and the leader once, when it encodes the entry.
+  const copies = await copiesOf(write);
+  assert.ok(copies > 2.9 && copies < 3.1, `${copies} copies of a payload`);
 });

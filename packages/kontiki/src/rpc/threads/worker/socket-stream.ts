@@ -1,3 +1,4 @@
+import { closeView, viewAt } from '../../../runtime/addresses.js';
 import { FRAME_HEAD_BYTES } from '../../grpc/frame-encoder.js';
 import type { WriteListener } from '../../grpc/frame-writer.js';
 import type {
@@ -21,6 +22,8 @@ import {
 /** The slabs of a message, and the stream offset at which they become free. */
 interface LentSlabs {
   readonly slabs: readonly number[];
+  /** The views of those slabs that are read by their addresses. */
+  readonly views: readonly ArrayBuffer[];
   readonly endBytes: number;
 }
 
@@ -109,13 +112,19 @@ export class SocketStream implements StreamListener, WriteListener {
   }
 
   sendLarge(parts: readonly LargePart[]): void {
-    const message = parts.map((part) =>
-      part instanceof Uint8Array ? part : new Uint8Array(part[1], part[3], part[2]),
-    );
+    const views: ArrayBuffer[] = [];
+    const message = parts.map((part) => {
+      if (part instanceof Uint8Array) return part;
+      const [, memory, byteCount, offset] = part;
+      if (typeof memory !== 'bigint') return new Uint8Array(memory, offset, byteCount);
+      const view = viewAt(memory + BigInt(offset), byteCount);
+      views.push(view);
+      return new Uint8Array(view);
+    });
     for (const part of message) this.#sentBytes += part.length;
     this.#sentBytes += FRAME_HEAD_BYTES;
     const slabs = slabsOf(parts);
-    if (slabs.length > 0) this.#lent.push({ slabs, endBytes: this.#sentBytes });
+    if (slabs.length > 0) this.#lent.push({ slabs, views, endBytes: this.#sentBytes });
     this.#stream?.send(message);
   }
 
@@ -191,7 +200,7 @@ export class SocketStream implements StreamListener, WriteListener {
     if (byteCount === 0) return;
     this.#writtenBytes += byteCount;
     while (this.#lent[0] !== undefined && this.#lent[0].endBytes <= this.#writtenBytes) {
-      this.#outbox.addLazily([FromThread.SLABS_FREE, this.#lent[0].slabs]);
+      this.#outbox.addLazily([FromThread.SLABS_FREE, closedSlabsOf(this.#lent[0])]);
       this.#lent.shift();
     }
     // Reporting each small message would cost a hand-over, and the sender only waits when much is
@@ -201,7 +210,7 @@ export class SocketStream implements StreamListener, WriteListener {
 
   onGone(): void {
     this.#resize(0);
-    const left = this.#lent.flatMap(({ slabs }) => slabs);
+    const left = this.#lent.flatMap(closedSlabsOf);
     this.#lent = [];
     if (left.length > 0) this.#outbox.add([FromThread.SLABS_FREE, left]);
     this.#onOver();
@@ -233,6 +242,12 @@ export class SocketStream implements StreamListener, WriteListener {
     this.#sender.separate();
     this.#outbox.add(record);
   }
+}
+
+/** The main thread may free the memory of a slab as soon as it gets the slab's id back. */
+function closedSlabsOf({ slabs, views }: LentSlabs): readonly number[] {
+  for (const view of views) closeView(view);
+  return slabs;
 }
 
 export function slabsOf(parts: readonly LargePart[]): number[] {
