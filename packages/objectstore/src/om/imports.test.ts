@@ -48,6 +48,7 @@ async function importing() {
 
 test('a bucket is hidden and its name is reserved until its import is whole (O-100)', async () => {
   const { om, ref, add, finish } = await importing();
+  await using _ = om;
   await add(uuid(1), 1000);
   await refused(om.call('getKey', { ...ref, key: 'k', withBlocks: false }), 'NoSuchBucket');
   await refused(om.call('listVersions', { ...NAME, limit: 1 }), 'NoSuchBucket');
@@ -62,6 +63,7 @@ test('a bucket is hidden and its name is reserved until its import is whole (O-1
 
 test('no command of an import reaches a bucket that clients can see (O-100)', async () => {
   const { om, ref, add, finish } = await importing();
+  await using _ = om;
   await finish(0);
   const other = await newBucket(om);
   const { id: bucketId } = await om.call('getBucket', other.ref);
@@ -76,6 +78,7 @@ test('no command of an import reaches a bucket that clients can see (O-100)', as
 
 test('a bucket that was deleted after its import comes back only on request (O-100a)', async () => {
   const { om, finish } = await importing();
+  await using _ = om;
   await finish(0);
   await om.call('deleteBucket', NAME);
   await refused(om.call('beginImport', BEGIN), 'PreconditionFailed');
@@ -84,6 +87,7 @@ test('a bucket that was deleted after its import comes back only on request (O-1
 
 test('imported versions keep their ids, times and order among later ones (O-100b)', async () => {
   const { om, add, finish, versions, remove } = await importing();
+  await using _ = om;
   await add(uuid(9), 1000);
   await add('null', 2000);
   await add(uuid(1), 3000, { content: { kind: 'marker' } });
@@ -111,6 +115,7 @@ test('imported versions keep their ids, times and order among later ones (O-100b
 
 test('a discarded import frees its blocks and its name, although it has locks', async () => {
   const { om, ref, add, used } = await importing();
+  await using _ = om;
   const lock = { retention: { mode: 'COMPLIANCE', untilMs: 2 * START_MS } } as const;
   await add(uuid(1), 1000, { lock });
   await add(uuid(1), 1000, { lock });
@@ -126,6 +131,7 @@ test('a discarded import frees its blocks and its name, although it has locks', 
 
 test('a repair replaces only bytes that it has seen, and no locked ones (O-100j)', async () => {
   const { om, ref, add, finish, used } = await importing();
+  await using _ = om;
   await add(uuid(1), 1000, { lock: { hasLegalHold: true } });
   await add(uuid(2), 2000, { lock: { retention: { mode: 'COMPLIANCE', untilMs: 2 * START_MS } } });
   await add(uuid(3), 3000);
@@ -153,6 +159,7 @@ test('a repair replaces only bytes that it has seen, and no locked ones (O-100j)
 
 test('a version is restored once, and only into the history that was seen (O-100j)', async () => {
   const { om, ref, add, finish, versions, remove, used } = await importing();
+  await using _ = om;
   await add(uuid(2), 2000);
   await finish(1);
   const restore = async (history = [{ versionId: uuid(2), modifiedMs: 2000 }]) => {

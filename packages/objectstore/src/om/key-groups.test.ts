@@ -15,7 +15,7 @@ async function outcomesOf(om: LocalOm, keys: readonly KeyCommit[]): Promise<stri
 }
 
 test('each key of a group sees those before it in the list (O-38)', async () => {
-  const om = await stillOm();
+  await using om = await stillOm();
   const bucket = await newBucket(om, 'flat', { versioning: 'enabled' });
   const key = { ...bucket.ref, key: 'key', owner: 'ann', data: EMPTY };
   const outcomes = await outcomesOf(om, [
@@ -31,7 +31,7 @@ test('each key of a group sees those before it in the list (O-38)', async () => 
 });
 
 test('a refusal undoes only its own key, and frees only its own block (O-38)', async () => {
-  const om = await stillOm({ deletionGraceMs: 1 });
+  await using om = await stillOm({ deletionGraceMs: 1 });
   const bucket = await newBucket(om, 'directories', { quota: { bytes: 25 } });
   const keys: KeyCommit[] = [];
   for (const [key, length] of Object.entries({ a: 10, 'folder/b': 20, c: 10 })) {
@@ -51,7 +51,7 @@ test('a refusal undoes only its own key, and frees only its own block (O-38)', a
 });
 
 test('a store that has become read-only frees the blocks of a refused group', async () => {
-  const om = await stillOm({ deletionGraceMs: 1 });
+  await using om = await stillOm({ deletionGraceMs: 1 });
   const bucket = await newBucket(om);
   const key = { ...bucket.ref, key: 'late', owner: 'ann', etag: '', data: await written(om, 10) };
   await om.database.write((tx) => tx.put(SITE_ROLE, '', 'retired'));
@@ -65,7 +65,7 @@ test('a store that has become read-only frees the blocks of a refused group', as
 });
 
 test('a malformed key fails alone (O-38a)', async () => {
-  const om = await stillOm();
+  await using om = await stillOm();
   const bucket = await newBucket(om);
   const key = { ...bucket.ref, key: 'stored', etag: 'stored', owner: 'ann', data: EMPTY };
   const malformed = [null as unknown as KeyCommit, { ...key, data: { size: 1, blocks: [] } }];
@@ -75,7 +75,8 @@ test('a malformed key fails alone (O-38a)', async () => {
 });
 
 test('the leader logs a refusal in place of the bytes or the secret (O-38a)', async () => {
-  const { scm, database } = await stillOm();
+  await using om = await stillOm();
+  const { scm, database } = om;
   const { commitKeys } = omDefinition({ scm }).commands;
   const key = { volume: 's3v', bucket: 'bucket', key: 'key', owner: 'ann', data: EMPTY };
   const keys: KeyCommit[] = [
@@ -89,6 +90,8 @@ test('the leader logs a refusal in place of the bytes or the secret (O-38a)', as
 });
 
 test('a group is refused whole if it is too long, or while an upgrade lasts', async () => {
-  await refused(outcomesOf(await stillOm(), Array(MAX_GROUP_KEYS + 1).fill({})), 'InvalidArgument');
-  await refused(outcomesOf(await localOm({ level: () => 4 }), []), 'NotSupported');
+  await using om = await stillOm();
+  await refused(outcomesOf(om, Array(MAX_GROUP_KEYS + 1).fill({})), 'InvalidArgument');
+  await using upgrading = await localOm({ level: () => 4 });
+  await refused(outcomesOf(upgrading, []), 'NotSupported');
 });
