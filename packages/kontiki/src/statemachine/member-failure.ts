@@ -10,9 +10,14 @@ const CODES = [
 /** The same codes of SQLite, as `node:sqlite` reports them. */
 const SQLITE_NUMBERS = [5, 7, 8, 10, 11, 13, 14, 26];
 const CORRUPT_VTAB = 267;
-/** Whether a buffer may be transferred depends on how the entry has reached the member. */
-const REFUSED_TRANSFER = /^(Cannot transfer object of unsupported|ArrayBuffer is not detachable)/;
 const CAUSES_MAX = 10;
+
+/** Whether a buffer may be transferred depends on how the entry has reached the member. */
+function isRefusedTransfer(error: object): boolean {
+  // The class counts too, because another error's message may be a client's text.
+  if (!(error instanceof DOMException) || error.name !== 'DataCloneError') return false;
+  return error.message === 'Cannot transfer object of unsupported type.';
+}
 
 /**
  * Whether an error, or one of its causes, names a failure of this member's disk, memory or
@@ -22,9 +27,9 @@ const CAUSES_MAX = 10;
 export function isMemberFailure(thrown: unknown): boolean {
   let error = thrown;
   for (let depth = 0; depth < CAUSES_MAX && typeof error === 'object' && error !== null; depth++) {
-    const { code, errcode, message, cause } = error as Record<string, unknown>;
+    const { code, errcode, cause } = error as Record<string, unknown>;
     if (typeof code === 'string' && CODES.some((pattern) => pattern.test(code))) return true;
-    if (typeof message === 'string' && REFUSED_TRANSFER.test(message)) return true;
+    if (isRefusedTransfer(error)) return true;
     if (
       code === 'ERR_SQLITE_ERROR' &&
       errcode !== CORRUPT_VTAB &&

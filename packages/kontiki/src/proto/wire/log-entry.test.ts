@@ -95,6 +95,17 @@ describe('State machine data', () => {
     assert.throws(() => encodeAppendEntriesRequest(HEADER, [entry]), AssertionFailedError);
   });
 
+  it('is not sent after its buffer was transferred, and the error says why', () => {
+    for (const size of [100, 70_000]) {
+      const entry = transaction(1, size);
+      entry.data.buffer.transfer();
+      assert.throws(
+        () => encodeAppendEntriesRequest(HEADER, [entry]),
+        /has transferred its buffer/,
+      );
+    }
+  });
+
   for (const size of [1, 63, 64, 127, 128, 8191, 8192, 16_300, 70_000]) {
     it(`of ${size} bytes travels and splits the same way`, () => {
       const entry = transaction(3, size);

@@ -128,7 +128,8 @@ export function sizeOfEntryInRequest(entry: LogEntry): number {
 
 /**
  * Writes the full form of an entry, and returns the offset of its state machine data, if any. Data
- * that is sent `apart` is omitted. Throws AssertionFailedError when the data is missing.
+ * that is sent `apart` is omitted. Throws AssertionFailedError when the data is missing, and
+ * InvalidArgumentError when its buffer was transferred.
  */
 export function writeWireEntry(
   writer: Writer,
@@ -141,6 +142,10 @@ export function writeWireEntry(
   }
   const { stored, data } = entry;
   assert(data !== undefined, `entry ${entry.term}:${entry.index} is sent without its data`);
+  if (data.length === 0) {
+    const cause = 'the state machine has transferred its buffer. Give a worker thread a copy';
+    throw new InvalidArgumentError(`the data of entry ${entry.index} is empty, because ${cause}`);
+  }
   const scan = scanKnown(stored);
   writeHeadWith(writer, stored, scan, lengthFieldSize(data.length));
   writer.head(0x0a, data.length);

@@ -88,9 +88,11 @@ export class SinkWriter {
 
 /** Web APIs such as `crypto.subtle` refuse the memory that I/O threads share. */
 export function chunkFor(sink: DataStreamSink, data: Uint8Array): Uint8Array {
-  forbidTransfer(data);
   const mustCopy = data.buffer instanceof SharedArrayBuffer && sink.acceptsSharedMemory !== true;
-  return mustCopy ? Buffer.from(data) : data;
+  const chunk = mustCopy ? Buffer.from(data) : data;
+  // The copy is marked too, so that the result of a transfer does not depend on the load.
+  forbidTransfer(chunk);
+  return chunk;
 }
 
 /** One sync at the end serves all packets of the batch that ask for one. */

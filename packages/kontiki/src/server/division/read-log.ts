@@ -1,4 +1,5 @@
 import type { LogEntry } from '../../proto/wire/types.js';
+import { forbidTransfer } from '../../runtime/forbid-transfer.js';
 import type { RaftLog } from '../../storage/types.js';
 
 /** Limits of a single read. */
@@ -13,6 +14,7 @@ export async function readLog(log: RaftLog, from: number, to: number): Promise<L
   const last = Math.min(to, log.lastIndex);
   for (let next = Math.max(from, log.startIndex); next <= last; ) {
     const read = await log.read(next, last, LIMITS);
+    for (const { stored } of read) forbidTransfer(stored);
     entries.push(...read);
     next += read.length;
   }

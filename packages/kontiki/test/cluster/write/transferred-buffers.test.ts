@@ -4,6 +4,7 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { test } from 'node:test';
 import { BaseStateMachine, type LogEntry, logDataOf, type TransactionContext } from '#src/index.js';
+import { readLog } from '#src/server/division/read-log.js';
 import { LASTING_LEADER } from '#src/testing/cluster/leader-helpers.test-support.js';
 import { eventually } from '#src/testing/eventually.js';
 import { MiniCluster } from '#src/testing/mini-cluster.js';
@@ -137,4 +138,12 @@ test("no transfer empties the server's buffers of a data stream", async () => {
   await replyTo(cluster, pipeline(Readable.from(chunks), output));
   await cluster.waitForAgreement();
   assert.deepEqual(transfersIn(cluster), []);
+});
+
+test('no transfer empties an entry that readLog returns before it is applied', async () => {
+  const entry = { stored: new Uint8Array(100) };
+  const log = { startIndex: 0, lastIndex: 0, read: () => [entry] };
+  const [{ stored }] = await readLog(log as never, 0, 0);
+  const transfer = [stored.buffer as ArrayBuffer];
+  assert.throws(() => structuredClone(stored, { transfer }), { name: 'DataCloneError' });
 });
