@@ -10,6 +10,13 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     to: 'if (this.#isMoving)',
   },
   {
+    title: 'read state machine data that is still being written',
+    consequence: 'followers that store the unwritten part of a file',
+    source: 'storage/log/data-sync.ts',
+    from: 'if (entry.hasData) this.#unwritten.set(entry.index, entry);',
+    to: '',
+  },
+  {
     title: 'read without a read index',
     consequence: 'stale reads from a follower',
     source: 'server/read/read-requests.ts',

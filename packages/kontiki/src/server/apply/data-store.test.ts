@@ -6,6 +6,13 @@ import type { StateMachineDataApi } from '../../statemachine/types.js';
 import { DataStore } from './data-store.js';
 import { StateMachineCalls } from './state-machine-calls.js';
 
+test('a read that resolves with no bytes names the method', async () => {
+  const api = { read: async () => undefined };
+  const store = new DataStore(api as never, new StateMachineCalls(new ManualRuntime().runtime));
+  const message = /^dataApi.read of entry 4 resolved with undefined: return .* a Uint8Array/;
+  await assert.rejects(store.read({ index: 4 } as LogEntry), { message });
+});
+
 test('no data is read from a paused state machine', async () => {
   const calls: string[] = [];
   let answer = (): void => undefined;

@@ -1,3 +1,4 @@
+import { InvalidArgumentError } from '../../common/errors.js';
 import { lastingBytes, loanOf } from '../../common/loans.js';
 import type { LogEntry } from '../../proto/wire/types.js';
 import { UnsupportedOperationException } from '../../protocol/exceptions.js';
@@ -80,7 +81,8 @@ export class DataStore implements LogDataStore {
     // The state machine may return the data of a transaction that is not applied yet.
     const loan = loanOf(transaction?.stateMachineData)?.retain();
     const read = this.#calls.wait('dataApi.read', this.#api.read(entry, transaction));
-    return loan === undefined ? read : read.then(lastingBytes).finally(() => loan.release());
+    const checked = read.then((data) => lastingBytes(bytesOf(entry, data)));
+    return loan === undefined ? checked : checked.finally(() => loan.release());
   }
 
   link(entry: LogEntry): Promise<void> {
@@ -103,6 +105,13 @@ export class DataStore implements LogDataStore {
         : this.#calls.wait('dataApi.truncate', api.truncate(index));
     return this.#streams?.truncate(index).then(truncateData) ?? truncateData();
   }
+}
+
+function bytesOf({ index }: LogEntry, data: unknown): Uint8Array {
+  if (data instanceof Uint8Array) return data;
+  const kind = data === undefined || data === null ? data : `a value of type ${typeof data}`;
+  const text = `dataApi.read of entry ${index} resolved with ${kind}`;
+  throw new InvalidArgumentError(`${text}: return the entry's data as a Uint8Array`);
 }
 
 function lacksDataApi({ index }: LogEntry): Promise<never> {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Logger } from '../../common/logger.js';
+import { type Logger, NULL_LOGGER } from '../../common/logger.js';
 import { createStateMachineEntry } from '../../proto/wire/index.js';
 import type { LogEntry } from '../../proto/wire/types.js';
 import { nodeRuntime } from '../../runtime/index.js';
@@ -130,6 +130,33 @@ test('the stored entry has no data; read fetches it from the state machine', asy
     RaftLogIOException,
   );
   await again.log.close();
+});
+
+test('the store is asked for data only after it has written that data', async () => {
+  const store = new TestDataStore();
+  const log = await openAt(store, { stateMachineDataCachingEnabled: true });
+  const entry = entryOf(1, 1, 20, DATA);
+  const read = () => log.log.read(1, 1, { maxBytes: 1 << 20, maxCount: 1, withData: true });
+  store.hold = true;
+  log.log.append([entry], 0);
+  const early = await read();
+  store.release();
+  await log.flushed();
+  assert.deepEqual(early, [entry]);
+  assert.ok(!store.calls.includes('read 1'), `${store.calls}`);
+  assert.deepEqual(await read(), [entry]);
+  assert.equal(store.calls.at(-1), 'read 1', 'the log does not keep written data');
+  await log.log.close();
+});
+
+test('the store is not asked for data that it has failed to write', async () => {
+  const store = new TestDataStore();
+  store.writeError = new Error('no space');
+  const runtime = nodeRuntime();
+  const sync = new DataSync(store, CONFIG, runtime, NULL_LOGGER, new LogMeter(runtime.clock));
+  const entry = entryOf(1, 7, 20, DATA);
+  await sync.start(entry, false)?.done;
+  assert.deepEqual(await sync.read(entry, store), DATA);
 });
 
 test('a failed data write fails the log and names the entry', async () => {

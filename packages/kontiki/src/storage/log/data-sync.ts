@@ -14,11 +14,8 @@ export interface DataFailure {
   readonly entry: LogEntry;
 }
 
-/** A data write that is held until a pending truncation has removed the data it replaces. */
-interface HeldData {
-  readonly entry: LogEntry;
-  readonly begin: () => void;
-}
+/** Begins a data write that was held until a truncation had removed the data that it replaces. */
+type HeldData = () => void;
 
 /** Waits for state machine data, as configured (spec: storage 8). */
 export class DataSync {
@@ -29,6 +26,8 @@ export class DataSync {
   readonly #meter: LogMeter;
   /** For each pending truncation, in order, the writes that wait for it. */
   readonly #held: HeldData[][] = [];
+  /** By index, the entries whose data the store has not written, and so cannot read back. */
+  readonly #unwritten = new Map<number, LogEntry>();
 
   constructor(
     store: LogDataStore | undefined,
@@ -60,11 +59,15 @@ export class DataSync {
     const held = this.#held.at(-1);
     const begun =
       held === undefined ? this.#begin(this.#store, entry) : this.#hold(held, this.#store, entry);
+    const loan = loanOf(entry.data)?.retain();
+    if (entry.hasData) this.#unwritten.set(entry.index, entry);
     let abandon = (): void => undefined;
     const done: DataWork['done'] = new Promise((resolve) => {
       abandon = () => resolve(undefined);
       const succeed = (): void => {
         work.hasSucceeded = true;
+        if (this.#unwritten.get(entry.index) === entry) this.#unwritten.delete(entry.index);
+        loan?.release();
         abandon();
       };
       Promise.resolve(begun).then(succeed, (error: unknown) => resolve({ error }));
@@ -78,17 +81,14 @@ export class DataSync {
   }
 
   #hold(held: HeldData[], store: LogDataStore, entry: LogEntry): Promise<void> {
-    const loan = loanOf(entry.data)?.retain();
     return new Promise((resolve, reject) => {
-      const begin = (): void => {
+      held.push(() => {
         try {
           resolve(this.#begin(store, entry));
         } catch (error) {
           reject(toError(error));
         }
-        loan?.release();
-      };
-      held.push({ entry, begin });
+      });
     });
   }
 
@@ -97,8 +97,8 @@ export class DataSync {
    * retried, since a second read would not finish sooner.
    */
   async read(entry: LogEntry, store: LogDataStore): Promise<Uint8Array> {
-    const held = this.#heldDataOf(entry);
-    if (held !== undefined) return held;
+    const unwritten = this.#unwritten.get(entry.index);
+    if (unwritten?.term === entry.term) return lastingBytes(unwritten.data as Uint8Array);
     const timeoutMs = this.#config.stateMachineDataReadTimeoutMs;
     const timer = this.#runtime.timers.schedule(timeoutMs, () => {
       this.#meter.metrics.numStateMachineDataReadTimeout.increment();
@@ -112,12 +112,6 @@ export class DataSync {
     }
   }
 
-  #heldDataOf({ index, term }: LogEntry): Uint8Array | undefined {
-    if (this.#held.length === 0) return undefined;
-    const isWanted = ({ entry }: HeldData) => entry.index === index && entry.term === term;
-    return lastingBytes(this.#held.flat().find(isWanted)?.entry.data);
-  }
-
   /** Entries were truncated in memory; `truncate` follows once they are gone from the disk. */
   announceTruncation(): void {
     if (this.#store !== undefined) this.#held.push([]);
@@ -129,7 +123,7 @@ export class DataSync {
    */
   async truncate(index: number): Promise<void> {
     await this.#store?.truncate(index);
-    for (const { begin } of this.#held.shift() ?? []) begin();
+    for (const begin of this.#held.shift() ?? []) begin();
   }
 
   /**

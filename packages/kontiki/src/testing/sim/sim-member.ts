@@ -140,14 +140,15 @@ export class SimMember {
     const { stateMachine, hasDataBesideLog, sources } = this.#options;
     const machine = stateMachine({ fileSystem, runtime });
     if (sources !== undefined) fetchSnapshots(machine, this.id, fileSystem, sources);
-    if (hasDataBesideLog) keepStateMachineData(machine, fileSystem);
-    if (this.peer.dataStreamAddress === '') return machine;
-    takeDataStreams(machine, fileSystem, this.disk, (violation) => {
+    const onViolation = (violation: Error): void => {
       // Thrown by the state machine, it would only close the group on this server.
       this.#world.loop.after(0, 'turn', undefined, () => {
         throw violation;
       });
-    });
+    };
+    if (hasDataBesideLog) keepStateMachineData(machine, fileSystem, onViolation);
+    if (this.peer.dataStreamAddress === '') return machine;
+    takeDataStreams(machine, fileSystem, this.disk, onViolation);
     return machine;
   }
 

@@ -1,19 +1,29 @@
 import type { LogEntry } from '../../proto/wire/types.js';
 import type { VirtualFileSystem } from '../../runtime/index.js';
 import type { StateMachine, StateMachineDataApi } from '../../statemachine/types.js';
+import { InvariantViolation } from './invariants/violation.js';
+
+type OnViolation = (violation: InvariantViolation) => void;
 
 const FOLDER = '/data';
+
+const nameOf = ({ term, index }: LogEntry): string => `${term}:${index}`;
 
 /** Stores the data of each write in its own file. Operations run in call order. */
 class DataFiles implements StateMachineDataApi {
   readonly #fs: VirtualFileSystem;
+  readonly #onViolation: OnViolation;
+  /** The term and index of each entry whose write has not succeeded. */
+  readonly #unwritten = new Set<string>();
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(fs: VirtualFileSystem) {
+  constructor(fs: VirtualFileSystem, onViolation: OnViolation) {
     this.#fs = fs;
+    this.#onViolation = onViolation;
   }
 
   write(entry: LogEntry): Promise<void> {
+    this.#unwritten.add(nameOf(entry));
     return this.#enqueue(async () => {
       await this.#fs.mkdir(FOLDER, { recursive: true });
       const file = await this.#fs.open(`${FOLDER}/${entry.index}`, 'w');
@@ -23,10 +33,15 @@ class DataFiles implements StateMachineDataApi {
       } finally {
         await file.close();
       }
+      this.#unwritten.delete(nameOf(entry));
     });
   }
 
   read(entry: LogEntry): Promise<Uint8Array> {
+    if (this.#unwritten.has(nameOf(entry))) {
+      const text = `the data of entry ${nameOf(entry)} is read before its write has succeeded`;
+      this.#onViolation(new InvariantViolation('written data', text));
+    }
     return this.#enqueue(() => this.#fs.readFile(`${FOLDER}/${entry.index}`));
   }
 
@@ -54,9 +69,13 @@ class DataFiles implements StateMachineDataApi {
 }
 
 /** Makes a state machine also store writes as state machine data, as those with large writes do. */
-export function keepStateMachineData(machine: StateMachine, fs: VirtualFileSystem): StateMachine {
+export function keepStateMachineData(
+  machine: StateMachine,
+  fs: VirtualFileSystem,
+  onViolation: OnViolation,
+): StateMachine {
   const start = machine.startTransaction.bind(machine);
-  Object.defineProperty(machine, 'dataApi', { value: new DataFiles(fs) });
+  Object.defineProperty(machine, 'dataApi', { value: new DataFiles(fs, onViolation) });
   machine.startTransaction = (context) => {
     context.stateMachineData = context.logData;
     return start(context);
