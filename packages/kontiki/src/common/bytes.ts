@@ -10,9 +10,13 @@ let slabBytes = 0;
  * not keep the whole buffer alive; anything else is returned unchanged.
  */
 export function unpinned(bytes: Uint8Array): Uint8Array {
-  const { length } = bytes;
   const wholeBytes = bytes.buffer.byteLength;
-  if (wholeBytes <= SLAB_BYTES || 4 * length >= wholeBytes) return bytes;
+  return wholeBytes <= SLAB_BYTES || 4 * bytes.length >= wholeBytes ? bytes : copyOf(bytes);
+}
+
+/** A small copy shares its buffer with other small copies. */
+export function copyOf(bytes: Uint8Array): Uint8Array {
+  const { length } = bytes;
   if (length > SHARED_BYTES) return new Uint8Array(bytes);
   if (slabBytes + length > slab.byteLength) {
     slab = new ArrayBuffer(SLAB_BYTES);

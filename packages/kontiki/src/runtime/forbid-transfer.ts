@@ -20,6 +20,10 @@ export function forbidTransfer({ buffer }: Uint8Array): void {
   if (keepsSize && buffer.byteLength >= REMEMBERED_BYTES_MIN) fixed.add(buffer);
 }
 
+export function isTransferForbidden({ buffer }: Uint8Array): boolean {
+  return isMarkedAsUntransferable(buffer);
+}
+
 /** Whether this is a large buffer of the server, which stays in place until it is collected. */
 export function isFixed(buffer: ArrayBufferLike): buffer is ArrayBuffer {
   return fixed.has(buffer);

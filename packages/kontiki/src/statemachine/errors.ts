@@ -1,9 +1,17 @@
 import { KontikiError, messageOf } from '../common/errors.js';
-import { isMemberFailure } from './member-failure.js';
+import { isMemberFailure, isRefusedTransfer } from './member-failure.js';
 
 const HINT =
   '. To send an error to the client instead, throw a StateMachineException, or use ' +
   'defineStateMachine';
+
+function nextStepAfter(cause: unknown): string {
+  if (isRefusedTransfer(cause))
+    return 'transfer a copy, made by new Uint8Array(bytes), and restart';
+  if (isMemberFailure(cause)) return 'remove the cause on this machine, and restart';
+  const hint = cause instanceof KontikiError ? '' : HINT;
+  return `restart with a state machine that can apply it${hint}`;
+}
 
 /**
  * The state machine cannot load the snapshot on disk, or saves snapshots that it has no method to
@@ -37,14 +45,11 @@ export class StateMachineFailedError extends KontikiError {
   readonly logIndex: number;
 
   constructor(logIndex: number, cause: unknown) {
-    const hint = cause instanceof KontikiError ? '' : HINT;
-    const next = isMemberFailure(cause)
-      ? 'remove the cause on this machine, and restart'
-      : `restart with a state machine that can apply it${hint}`;
+    const reason = messageOf(cause).replace(/\.$/, '');
     super(
-      `applying entry ${logIndex} failed: ${messageOf(cause)}. This is fatal, because the entry ` +
+      `applying entry ${logIndex} failed: ${reason}. This is fatal, because the entry ` +
         'is committed and may be half applied, and a restart applies it again. No data is lost: ' +
-        next,
+        nextStepAfter(cause),
       { cause },
     );
     this.logIndex = logIndex;

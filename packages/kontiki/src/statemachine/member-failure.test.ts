@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { markAsUntransferable } from 'node:worker_threads';
+import { StateMachineFailedError } from './errors.js';
 import { isMemberFailure } from './member-failure.js';
 
 test('failures of a disk or a database are told from errors of an input, also as causes', () => {
@@ -19,6 +20,11 @@ test('a refused transfer is a failure of the member, and a refused clone is not'
   const buffer = new ArrayBuffer(8);
   markAsUntransferable(buffer);
   assert.throws(() => structuredClone(buffer, { transfer: [buffer] }), isMemberFailure);
+  assert.throws(
+    () => structuredClone(buffer, { transfer: [buffer] }),
+    (error) =>
+      /type\. This is .*new Uint8Array/.test(new StateMachineFailedError(1, error).message),
+  );
   assert.ok(!isMemberFailure(new Error('Cannot transfer object of unsupported type.')));
   assert.throws(
     () => structuredClone(function transfer() {}),

@@ -12,8 +12,11 @@ const SQLITE_NUMBERS = [5, 7, 8, 10, 11, 13, 14, 26];
 const CORRUPT_VTAB = 267;
 const CAUSES_MAX = 10;
 
-/** Whether a buffer may be transferred depends on how the entry has reached the member. */
-function isRefusedTransfer(error: object): boolean {
+/**
+ * Release 0.5.0 allowed such a transfer. If the refusal were a reply, an upgraded member would skip
+ * an entry that others have applied, or that it had applied itself before its restart.
+ */
+export function isRefusedTransfer(error: unknown): boolean {
   // The class counts too, because another error's message may be a client's text.
   if (!(error instanceof DOMException) || error.name !== 'DataCloneError') return false;
   return error.message === 'Cannot transfer object of unsupported type.';

@@ -1,10 +1,10 @@
-import { unpinned } from '../../common/bytes.js';
+import { copyOf, unpinned } from '../../common/bytes.js';
 import { type Loan, loanOf } from '../../common/loans.js';
 import { stateMachineBodyOf } from '../../proto/wire/index.js';
 import type { LogEntry, StateMachineBody } from '../../proto/wire/types.js';
 import type { RaftPeerRole } from '../../protocol/peer.js';
 import type { RaftClientRequest } from '../../protocol/requests.js';
-import { forbidTransfer } from '../../runtime/forbid-transfer.js';
+import { forbidTransfer, isTransferForbidden } from '../../runtime/forbid-transfer.js';
 import type { DataStreamSink } from '../../statemachine/stream-api.js';
 import type { TransactionContext } from '../../statemachine/types.js';
 
@@ -57,9 +57,9 @@ export class Transaction implements TransactionContext {
   get logData(): Uint8Array {
     const data = this.#logData ?? this.body?.logData ?? new Uint8Array(0);
     if (this.#logEntry === undefined) return data;
-    this.#logData = unpinned(data);
-    // Small copies share a buffer too.
-    if (this.#logData !== data) forbidTransfer(this.#logData);
+    // A transfer must fail on every member or on none, also if the leader has made the buffer.
+    this.#logData = isTransferForbidden(data) ? unpinned(data) : copyOf(data);
+    forbidTransfer(this.#logData);
     return this.#logData;
   }
 

@@ -10,7 +10,7 @@ import { eventually } from '#src/testing/eventually.js';
 import { MiniCluster } from '#src/testing/mini-cluster.js';
 
 const WRITES = 12;
-const KINDS = ['in the log', 'as state machine data', 'as borrowed data'] as const;
+const KINDS = ['in the log', 'replaced', 'as state machine data', 'as borrowed data'] as const;
 type Kind = (typeof KINDS)[number];
 
 /** Tries a transfer of all bytes that it is given, and notes where that was allowed. */
@@ -60,7 +60,9 @@ class GreedyMachine extends BaseStateMachine {
 
   override startTransaction(context: TransactionContext): void {
     this.#transfer('startTransaction', context.logData);
-    if (this.#kind !== 'in the log') context.stateMachineData = context.logData;
+    // All members must get the same result, although only the leader has this buffer.
+    if (this.#kind === 'replaced') context.logData = new Uint8Array(context.logData);
+    else if (this.#kind !== 'in the log') context.stateMachineData = context.logData;
   }
 
   override applyTransaction({ logData, body }: TransactionContext): undefined {
