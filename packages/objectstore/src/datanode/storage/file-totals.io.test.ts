@@ -106,7 +106,8 @@ test('a full drive frees its dead packs, although a live block cannot move (O-14
   }
   node.lossy.intercept = () => undefined;
   await untilCleanedUp(t, () => node.deleteBlocks(1, [33]));
-  equal(node.filesOf(1).length, 1);
+  // That cleanup may have begun before the deletion, whose own compaction then has two packs open.
+  await until('a single pack', () => node.filesOf(1).length === 1);
   await cluster.assertStored([...blocks.slice(6, 10), ...blocks.slice(33)]);
 });
 
