@@ -6,6 +6,7 @@ import { temporaryFolder } from '../../runtime/vfs/temporary-folder.test-support
 import { Disk } from '../../testing/faults/index.js';
 import { RaftLogIOException, StorageCorruptedError } from '../errors.js';
 import { entryOf, TestLog } from '../log.test-support.js';
+import { MemoryFileSystem } from '../memory-file-system.test-support.js';
 import { SYNC_FAILURE_MARKER } from './sync-failure-marker.js';
 
 const EIO = Object.assign(new Error('EIO'), { code: 'EIO' });
@@ -129,5 +130,28 @@ test('a disk error at startup is reported, and the next start finds all entries'
   }
   const again = await TestLog.open(folder, { fs: disk.mount() });
   assert.equal(again.log.lastIndex, 0);
+  await again.log.close();
+});
+
+test('a truncation whose fsync has failed is made durable before the file is renamed', async () => {
+  const fs = new MemoryFileSystem();
+  const log = await TestLog.open('/s', { fs });
+  log.log.append([entryOf(1, 0), entryOf(1, 1), entryOf(2, 2)], 0);
+  await log.flushed();
+  const calls: string[] = [];
+  fs.fault = (operation, path) => {
+    if (!path.endsWith('log_0-1')) return undefined;
+    calls.push(operation);
+    return operation === 'sync' && calls.indexOf('sync') === calls.length - 1 ? EIO : undefined;
+  };
+  log.log.truncate(1, 1);
+  await log.failed();
+  await log.log.close();
+  const beforeRestart = calls.length;
+
+  const again = await TestLog.open('/s', { fs });
+  assert.equal(again.log.lastIndex, 0);
+  const changes = calls.slice(beforeRestart).filter((call) => /truncate|sync|rename/.test(call));
+  assert.deepEqual(changes, ['truncate', 'sync', 'rename']);
   await again.log.close();
 });

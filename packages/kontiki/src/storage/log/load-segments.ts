@@ -269,7 +269,11 @@ class SegmentLoader {
     const { fs, directory } = this.#options;
     const last = list.last;
     if (last === undefined || last.diskName === last.name) return;
-    await fs.rename(join(directory, last.diskName), join(directory, last.name));
+    // The truncation may be only in the page cache, if its fsync has failed or its process was
+    // killed. After a power failure, the file would then have more entries than its name says.
+    const path = join(directory, last.diskName);
+    await this.#truncateFile(path, (await fs.stat(path)).sizeBytes);
+    await fs.rename(path, join(directory, last.name));
     last.diskName = last.name;
     this.#directoryChanged = true;
   }
