@@ -106,8 +106,14 @@ test('a full drive frees its dead packs, although a live block cannot move (O-14
   }
   node.lossy.intercept = () => undefined;
   await untilCleanedUp(t, () => node.deleteBlocks(1, [33]));
-  // That cleanup may have begun before the deletion, whose own compaction then has two packs open.
-  await until('a single pack', () => node.filesOf(1).length === 1);
+  // Eleven blocks fill one new pack or two, depending on how their writes are batched.
+  const left = node.filesOf(1);
+  ok(left.length <= 2 && !left.some((name) => [...live, ...dead].includes(name)), `${left}`);
+  const sizeOf = (name: string) => statSync(`${node.containerDirectory(1)}/${name}`).size;
+  equal(
+    left.reduce((sum, name) => sum + sizeOf(name), 0),
+    11 * RECORD_BYTES,
+  );
   await cluster.assertStored([...blocks.slice(6, 10), ...blocks.slice(33)]);
 });
 
