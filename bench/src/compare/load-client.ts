@@ -41,24 +41,25 @@ export class LoadClient {
    * Runs a phase. Calls `onWarm` after its warm-up, and `onMeasured` before the last requests
    * drain. Rejects if a request fails or hangs.
    */
-  async load(phase: Phase, onWarm?: () => void, onMeasured?: () => void): Promise<PhaseFigures> {
-    const display = new Display(this.#program.name, (rate) => `${Math.round(rate)} /s`);
-    const startMs = performance.now();
+  load(phase: Phase, onWarm?: () => void, onMeasured?: () => void): Promise<PhaseFigures> {
     let isWarmup = true;
-    this.#program.onProgress = (perSecond) => {
-      const elapsedSeconds = (performance.now() - startMs) / 1_000;
-      display.progress({ elapsedSeconds, perSecond, isWarmup });
+    const warm = () => {
+      isWarmup = false;
+      onWarm?.();
     };
-    try {
-      const warm = () => {
-        isWarmup = false;
-        onWarm?.();
-      };
-      return await this.#measure(phase, warm, onMeasured);
-    } finally {
-      this.#program.onProgress = undefined;
-      display.done();
-    }
+    return this.#showProgress(
+      () => isWarmup,
+      () => this.#measure(phase, warm, onMeasured),
+    );
+  }
+
+  /** Runs a load as a warm-up, and returns the number of requests that were answered. */
+  async warmUp(load: Omit<Phase, 'warmupSeconds'>): Promise<number> {
+    const { perSecond } = await this.#showProgress(
+      () => true,
+      () => this.#measure({ ...load, warmupSeconds: 0 }),
+    );
+    return perSecond * load.seconds;
   }
 
   /** Writes `count` values to the first group, untimed. Only Kontiki's client has this command. */
@@ -73,14 +74,33 @@ export class LoadClient {
     await this.#program.event('checked', GRACE_MS);
   }
 
-  async #measure(phase: Phase, onWarm: () => void, onMeasured?: () => void): Promise<PhaseFigures> {
+  async #showProgress<T>(isWarmup: () => boolean, run: () => Promise<T>): Promise<T> {
+    const display = new Display(this.#program.name, (rate) => `${Math.round(rate)} /s`);
+    const startMs = performance.now();
+    this.#program.onProgress = (perSecond) => {
+      const elapsedSeconds = (performance.now() - startMs) / 1_000;
+      display.progress({ elapsedSeconds, perSecond, isWarmup: isWarmup() });
+    };
+    try {
+      return await run();
+    } finally {
+      this.#program.onProgress = undefined;
+      display.done();
+    }
+  }
+
+  async #measure(
+    phase: Phase,
+    onWarm?: () => void,
+    onMeasured?: () => void,
+  ): Promise<PhaseFigures> {
     const { kind, inFlight, sizeBytes } = phase;
     const warmupMs = Math.round(phase.warmupSeconds * 1_000);
     const measureMs = Math.round(phase.seconds * 1_000);
     this.#program.send(commandLine('run', { kind, inFlight, sizeBytes, warmupMs, measureMs }));
     await this.#program.event('measure', warmupMs + GRACE_MS);
     const finish = measureServers(this.#serverPids);
-    onWarm();
+    onWarm?.();
     await this.#program.event('drain', measureMs + GRACE_MS);
     const usage = finish();
     onMeasured?.();

@@ -7,6 +7,7 @@ import { SYSTEMS } from '../compare/systems.js';
 import { REPOSITORY } from '../machine.js';
 import type { SettingsOptions } from '../settings/options.js';
 import { type ModelUsage, SlowCores } from './slow-cores.js';
+import { finishWarmUp, WARM_ENTRIES } from './warm-up.js';
 
 /** The leader, then the followers. */
 const CORES = [10, 5, 5];
@@ -92,16 +93,17 @@ export async function loadOn(
  */
 export function measureVariant(variant: Variant, options: SettingsOptions): Promise<ModelFigures> {
   const { scale } = options;
-  // As in `compare`: long enough for the compilers, and to allocate the pages of all files.
+  // As in `compare`. On a quiet machine, this time is enough for the entries of the warm-up.
   const warmSeconds = scale * (variant.system === 'ratis' ? 80 : 40);
   return withVariant(variant, options, async (cluster, client) => {
-    const warm = (warmupSeconds: number) => client.load({ ...WRITES, warmupSeconds, seconds: 1 });
-    await warm(warmSeconds / 4);
+    const warm = (seconds: number) => client.warmUp({ ...WRITES, seconds: Math.max(1, seconds) });
+    let entries = await warm(warmSeconds / 4);
     {
       using _slow = slowDown(cluster);
-      await warm(10 * scale);
+      entries += await warm(10 * scale);
     }
-    await warm((3 * warmSeconds) / 4);
+    entries += await warm((3 * warmSeconds) / 4);
+    await finishWarmUp(WARM_ENTRIES * Math.min(1, scale) - entries, warm);
     using model = slowDown(cluster);
     const phase = { ...WRITES, warmupSeconds: 5 * scale, seconds: Math.max(1, 20 * scale) };
     return await loadOn(model, client, phase);
