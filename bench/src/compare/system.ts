@@ -30,6 +30,8 @@ export interface ClusterSetup {
   readonly properties?: Readonly<Record<string, string>>;
   /** Memory is measured, so a JVM starts with a small heap and touches only what it needs. */
   readonly measuresMemory?: boolean;
+  /** The heap of each Java server, if the usual size leaves no room for a second cluster. */
+  readonly javaHeapMegabytes?: number;
 }
 
 export interface Peer {

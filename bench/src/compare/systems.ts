@@ -123,7 +123,8 @@ const ratis: System = {
       ...propertiesOf(layout),
       ...RATIS_PROPERTIES,
     };
-    return java(layout, JAVA_SERVER_HEAP_MEGABYTES, 'BenchServer', commandLine('serve', values));
+    const heapMegabytes = layout.setup.javaHeapMegabytes ?? JAVA_SERVER_HEAP_MEGABYTES;
+    return java(layout, heapMegabytes, 'BenchServer', commandLine('serve', values));
   },
   client: (layout) => java(layout, JAVA_CLIENT_HEAP_MEGABYTES, 'BenchLoad', loadCommand(layout)),
 };

@@ -7,11 +7,12 @@ import { SYSTEMS } from '../compare/systems.js';
 import { REPOSITORY } from '../machine.js';
 import type { SettingsOptions } from '../settings/options.js';
 import { type ModelUsage, SlowCores } from './slow-cores.js';
-import { finishWarmUp, WARM_ENTRIES } from './warm-up.js';
 
 /** The leader, then the followers. */
 const CORES = [10, 5, 5];
 const SHARE = 0.08;
+/** Four times the values that a server of Ratis keeps. Two clusters then fit into 24 GiB. */
+const JAVA_HEAP_MEGABYTES = 2048;
 export const BIG_MACHINE = join(REPOSITORY, 'test/big-machine.cjs');
 export const WRITES = { kind: 'write', inFlight: 8, sizeBytes: 1_000_000 } as const;
 
@@ -52,6 +53,7 @@ export function withVariant<T>(
     ...{ groups: 12, parentDirectory: tmpfs, largeValues: true },
     tuning: { nodeOptions: [], properties, hasDefaultWindow: true },
     valueFiles,
+    javaHeapMegabytes: JAVA_HEAP_MEGABYTES,
   };
   return Cluster.run(onManyCores(SYSTEMS[system]), setup, async (cluster) => {
     const client = await cluster.connect(SYSTEMS.ratis);
@@ -84,28 +86,4 @@ export async function loadOn(
     },
   );
   return { ...figures, ...(usage ?? finish()) };
-}
-
-/**
- * Warms the servers up at full speed, and then measures them on the model. Some threads and
- * connections begin only once the servers are slow, so the warm-up has a slow part. Otherwise V8
- * would compile their code during the measurement, at a twelfth of its speed.
- */
-export function measureVariant(variant: Variant, options: SettingsOptions): Promise<ModelFigures> {
-  const { scale } = options;
-  // As in `compare`. On a quiet machine, this time is enough for the entries of the warm-up.
-  const warmSeconds = scale * (variant.system === 'ratis' ? 80 : 40);
-  return withVariant(variant, options, async (cluster, client) => {
-    const warm = (seconds: number) => client.warmUp({ ...WRITES, seconds: Math.max(1, seconds) });
-    let entries = await warm(warmSeconds / 4);
-    {
-      using _slow = slowDown(cluster);
-      entries += await warm(10 * scale);
-    }
-    entries += await warm((3 * warmSeconds) / 4);
-    await finishWarmUp(WARM_ENTRIES * Math.min(1, scale) - entries, warm);
-    using model = slowDown(cluster);
-    const phase = { ...WRITES, warmupSeconds: 5 * scale, seconds: Math.max(1, 20 * scale) };
-    return await loadOn(model, client, phase);
-  });
 }
