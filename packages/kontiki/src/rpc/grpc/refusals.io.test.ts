@@ -122,7 +122,7 @@ describe('a mismatched connection', () => {
     assertRefused(
       slot(true),
       undefined,
-      /peer does not speak HTTP\/2: /,
+      /peer needs TLS, .*does not speak HTTP\/2: /,
       /TLS handshake failed: /,
     ));
 
@@ -198,9 +198,24 @@ describe('a mismatched connection', () => {
     assert.match(status.message, /peer does not speak HTTP\/2: /);
   });
 
-  it('ends after the connect timeout when the peer is silent', async () => {
+  it('does not blame only the protocol when the peer closes without a reply', async () => {
+    const server = createServer((socket) => socket.once('data', () => socket.destroy()));
+    server.listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const target = `127.0.0.1:${(server.address() as { port: number }).port}`;
+    const status = await callOnce(target, undefined);
+    server.close();
+    assert.equal(status.code, StatusCode.UNAVAILABLE);
+    assert.match(status.message, /is paused or stopping, or does not speak HTTP\/2: /);
+  });
+
+  it('ends after the connect timeout when the peer is silent', async (t) => {
     const sockets: Socket[] = [];
     const server = createServer((socket) => sockets.push(socket));
+    t.after(() => {
+      for (const socket of sockets) socket.destroy();
+      server.close();
+    });
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');
     const target = `127.0.0.1:${(server.address() as { port: number }).port}`;
@@ -208,12 +223,11 @@ describe('a mismatched connection', () => {
       const limits = { ...TEST_LIMITS, connectTimeoutMs: 50 };
       const channel = new GrpcTransport().createChannel(target, { tls, limits });
       const { status } = await call(channel, '/a.B/c', Buffer.from('x'));
+      channel.close(0);
       assert.equal(status.code, StatusCode.UNAVAILABLE);
       assert.match(status.message, /no answer within 50 ms/);
-      channel.close(0);
+      assert.doesNotMatch(status.message, /peer does not speak/);
     }
-    for (const socket of sockets) socket.destroy();
-    server.close();
   });
 });
 

@@ -32,6 +32,10 @@ const ATTEMPT_MAX_MS = 2 ** 31 - 1;
  */
 const MAX_STREAMS = 2_000;
 
+/** The CLI and the store's `restore` suspect a port with TLS from the last words of these texts. */
+const NO_HTTP2 = 'peer does not speak HTTP/2';
+const NO_GREETING = 'peer needs TLS, is paused or stopping, or does not speak HTTP/2';
+
 export type SessionState = 'connecting' | 'ready' | 'draining' | 'closed';
 
 export interface SessionOptions {
@@ -81,7 +85,7 @@ export class ClientSession {
       // Data that arrived during a process pause is read first.
       runtime.timers.defer(() => {
         if (this.#state !== 'connecting') return;
-        this.#giveUp(`${this.#step}: no answer within ${limits.connectTimeoutMs} ms`);
+        this.#giveUp(this.#failedStep(`no answer within ${limits.connectTimeoutMs} ms`));
       });
     });
     this.#socket = dial(target, (address) =>
@@ -202,7 +206,7 @@ export class ClientSession {
     if (this.#state !== 'connecting') return;
     const { limits, runtime, tls } = this.#options;
     // With TLS 1.3 the server verifies the client certificate after the client's handshake is done.
-    if (tls === undefined) this.#step = 'peer does not speak HTTP/2';
+    if (tls === undefined) this.#step = NO_HTTP2;
     const times = keepaliveTimes(limits, CLIENT_PING_TIME_MS);
     const options = {
       isServer: false,
@@ -274,7 +278,7 @@ export class ClientSession {
   #fail(thrown: unknown): void {
     if (this.#state === 'closed') return;
     const error = toError(thrown);
-    this.#closeWith(this.#errorOf(`${this.#step}: ${describe(error)}`, error));
+    this.#closeWith(this.#errorOf(this.#failedStep(describe(error)), error));
   }
 
   #closeWith(error: ConnectionError | undefined): void {
@@ -296,7 +300,13 @@ export class ClientSession {
   #closedByPeer(): ConnectionError {
     const refused = this.#state === 'connecting' && this.#options.tls !== undefined;
     const hint = refused ? ' (it may not accept our certificate)' : '';
-    return this.#errorOf(`${this.#step}: connection closed by the peer${hint}`);
+    return this.#errorOf(this.#failedStep(`connection closed by the peer${hint}`));
+  }
+
+  /** The kernel also accepts connections for a paused process, so silence proves no protocol. */
+  #failedStep(detail: string): string {
+    const isSilent = this.#step === NO_HTTP2 && this.#socket.bytesRead === 0;
+    return `${isSilent ? NO_GREETING : this.#step}: ${detail}`;
   }
 
   #lostError(): ConnectionError {
