@@ -27,7 +27,8 @@ test('a server rejects invalid requests, and the client says why in one line', a
   const load = ['filestore', 'loadgen', '--numFiles', '1', ...bounded];
   const entry = await kontikiProcess(...load, '--size', '5000000', '--bufferSize', '5000000');
   assert.equal(entry.code, 1);
-  assert.match(entry.err, /Log entry size \d+ exceeds the max buffer limit of 4194304\n$/);
+  assert.match(entry.err, /Log entry size \d+ exceeds the max buffer limit of 4194304, /);
+  assert.match(entry.err, /, set by raft\.server\.log\.appender\.buffer\.byte-limit\n$/);
 
   const message = await kontikiProcess(...load, '--size', '70000000', '--bufferSize', '70000000');
   assert.equal(message.code, 1);

@@ -438,7 +438,8 @@ export class WriteRequests {
     return new StateMachineException(
       memberId,
       'org.apache.ratis.server.raftlog.RaftLogIOException',
-      `Log entry size ${exact} exceeds the max buffer limit of ${limit}`,
+      `Log entry size ${exact} exceeds the max buffer limit of ${limit}, ` +
+        'set by raft.server.log.appender.buffer.byte-limit',
     );
   }
 
