@@ -11,8 +11,12 @@ import { type ModelUsage, SlowCores } from './slow-cores.js';
 /** The leader, then the followers. */
 const CORES = [10, 5, 5];
 const SHARE = 0.08;
-/** Four times the values that a server of Ratis keeps. Two clusters then fit into 24 GiB. */
+/**
+ * With these two sizes, a cluster of each system fits into 24 GiB. The heap is five times the values
+ * that a server of Ratis caches. A Kontiki server still rotates through 384 MB of files.
+ */
 const JAVA_HEAP_MEGABYTES = 2048;
+const ROTATED_FILES = 2;
 export const BIG_MACHINE = join(REPOSITORY, 'test/big-machine.cjs');
 export const WRITES = { kind: 'write', inFlight: 8, sizeBytes: 1_000_000 } as const;
 
@@ -52,7 +56,7 @@ export function withVariant<T>(
   const setup: ClusterSetup = {
     ...{ groups: 12, parentDirectory: tmpfs, largeValues: true },
     tuning: { nodeOptions: [], properties, hasDefaultWindow: true },
-    valueFiles,
+    valueFiles: { rotatedFiles: ROTATED_FILES, ...valueFiles },
     javaHeapMegabytes: JAVA_HEAP_MEGABYTES,
   };
   return Cluster.run(onManyCores(SYSTEMS[system]), setup, async (cluster) => {
