@@ -6,8 +6,8 @@ import type { SettingsOptions } from '../settings/options.js';
 import type { SettingsPart } from '../settings/part.js';
 import { figure, printTable, quotient } from '../store/markdown.js';
 import type { ModelFigures, Variant } from './library-model.js';
-import { alternate, type TakeTurn, withWarmVariant } from './library-turns.js';
 import { busiestText, percent } from './report.js';
+import { type Measure, withWarmVariant } from './warm-variant.js';
 
 function byHand(threads: number, connections: number): Variant {
   return {
@@ -35,49 +35,50 @@ export function prepareLibrary({ tmpfs }: SettingsOptions): void {
 
 interface Row {
   readonly title: string;
-  readonly turns: readonly ModelFigures[];
-  /** The turns of Ratis between those of this row. */
-  readonly beside: readonly ModelFigures[];
+  readonly own: ModelFigures;
+  /** Ratis, directly after this row. */
+  readonly ratis?: ModelFigures | undefined;
 }
 
-const rateOf = (turns: readonly ModelFigures[]): number =>
-  turns.reduce((sum, turn) => sum + turn.megabytesPerSecond, 0) / turns.length;
-
-function cellsOf({ title, turns, beside }: Row, first: Row): string[] {
-  const [rate, base] = [rateOf(turns), rateOf(beside.length > 0 ? beside : first.turns)];
-  const machines = turns.at(-1)?.machines ?? [];
+function cellsOf({ title, own, ratis }: Row, first: Row): string[] {
+  const [rate, base] = [own.megabytesPerSecond, (ratis ?? first.own).megabytesPerSecond];
   return [
     ...[title, figure(rate), figure(base), figure(quotient(rate, base))],
-    ...[busiestText(machines[0]), busiestText(machines[1])],
-    percent(Math.min(...turns.map(({ idle }) => idle))),
+    ...[busiestText(own.machines[0]), busiestText(own.machines[1]), percent(own.idle)],
   ];
 }
 
-/** With `hasRatis`, one cluster of Ratis runs throughout, and takes turns with each variant. */
+/**
+ * With `hasRatis`, one cluster of Ratis stays warm, and is measured directly after each variant,
+ * because the speed of the real machine varies by the minute. A variant itself gets no pause, since
+ * Kontiki's servers are slower for some seconds after one.
+ */
 function partOf(help: string, hasRatis: boolean, variants: readonly Variant[]): SettingsPart {
   return {
     help,
     prepare: prepareLibrary,
     async run(options, failures) {
-      const ratis: Variant = { title: SYSTEMS.ratis.title(), system: 'ratis' };
       const rows: Row[] = [];
-      const measureAll = async (other?: TakeTurn): Promise<void> => {
+      const measureAll = async (measureRatis?: Measure): Promise<void> => {
         for (const variant of variants) {
-          await failures.attempt(variant.title, async () => {
-            const turns = await withWarmVariant(variant, options, (own) => alternate(own, other));
-            rows.push({ title: variant.title, turns: turns.own, beside: turns.other });
+          const { title } = variant;
+          await failures.attempt(title, async () => {
+            const own = await withWarmVariant(variant, options, (measure) => measure());
+            rows.push({ title, own, ratis: await measureRatis?.() });
           });
         }
       };
+      const title = SYSTEMS.ratis.title();
       if (hasRatis && options.hasOthers) {
-        await failures.attempt(ratis.title, () => withWarmVariant(ratis, options, measureAll));
+        const ratis: Variant = { title, system: 'ratis' };
+        await failures.attempt(title, () => withWarmVariant(ratis, options, measureAll));
       } else await measureAll();
-      const turns = rows.flatMap(({ beside }) => beside);
-      if (turns.length > 0) rows.unshift({ title: ratis.title, turns, beside: [] });
+      const ratis = rows[0]?.ratis;
+      if (ratis !== undefined) rows.unshift({ title, own: ratis });
       printTable(
         'Twelve groups with one leader, 1 MB entries, mutual TLS; ten cores and twice five:',
         [
-          ...['servers', 'MB/s', turns.length > 0 ? 'Ratis in the same turns' : 'the first row'],
+          ...['servers', 'MB/s', ratis === undefined ? 'the first row' : 'Ratis directly after'],
           ...['ratio', "leader's busiest threads", "a follower's", 'real cores idle'],
         ],
         rows.map((row) => cellsOf(row, rows[0] as Row)),

@@ -1,5 +1,4 @@
-/** Warm clusters take turns on the model, because the speed of the real machine varies. */
-import type { Cluster } from '../compare/cluster.js';
+/** A cluster that has warmed up, and can be measured on the model. */
 import type { LoadClient } from '../compare/load-client.js';
 import type { SettingsOptions } from '../settings/options.js';
 import {
@@ -12,25 +11,11 @@ import {
 } from './library-model.js';
 import { finishWarmUp, WARM_ENTRIES } from './warm-up.js';
 
-const TURNS = 2;
-
-/** Measures a warm cluster once. */
-export type TakeTurn = () => Promise<ModelFigures>;
+/** Slows the servers, and measures them once. */
+export type Measure = () => Promise<ModelFigures>;
 
 const warm = (client: LoadClient, seconds: number): Promise<number> =>
   client.warmUp({ ...WRITES, seconds: Math.max(1, seconds) });
-
-async function takeTurn(
-  cluster: Cluster,
-  client: LoadClient,
-  scale: number,
-): Promise<ModelFigures> {
-  // V8 may have dropped optimized code during the turn of the other cluster.
-  await warm(client, scale);
-  using model = slowDown(cluster);
-  const phase = { ...WRITES, warmupSeconds: 3 * scale, seconds: Math.max(1, 7 * scale) };
-  return await loadOn(model, client, phase);
-}
 
 /**
  * Runs `action` on servers that have warmed up at full speed. Some threads and connections begin
@@ -40,7 +25,7 @@ async function takeTurn(
 export function withWarmVariant<T>(
   variant: Variant,
   options: SettingsOptions,
-  action: (turn: TakeTurn) => Promise<T>,
+  action: (measure: Measure) => Promise<T>,
 ): Promise<T> {
   const { scale } = options;
   // As in `compare`. On a quiet machine, this time is enough for the entries of the warm-up.
@@ -53,19 +38,10 @@ export function withWarmVariant<T>(
     }
     entries += await warm(client, (3 * seconds) / 4);
     await finishWarmUp(WARM_ENTRIES * Math.min(1, scale) - entries, (more) => warm(client, more));
-    return await action(() => takeTurn(cluster, client, scale));
+    return await action(async () => {
+      using model = slowDown(cluster);
+      const phase = { ...WRITES, warmupSeconds: 4 * scale, seconds: Math.max(1, 16 * scale) };
+      return await loadOn(model, client, phase);
+    });
   });
-}
-
-/** The turns of `own`, and those of `other` between them. */
-export async function alternate(
-  own: TakeTurn,
-  other: TakeTurn | undefined,
-): Promise<{ own: ModelFigures[]; other: ModelFigures[] }> {
-  const turns = { own: [] as ModelFigures[], other: [] as ModelFigures[] };
-  for (let turn = 0; turn < TURNS; turn++) {
-    turns.own.push(await own());
-    if (other !== undefined) turns.other.push(await other());
-  }
-  return turns;
 }
