@@ -22,8 +22,8 @@ const PARTS: Readonly<Record<string, SettingsPart>> = {
 };
 
 export const CORES_HELP = `
-Parts of cores, each of which takes under ten minutes (default: library). Its options are those of
-settings:
+Parts of cores, each of which takes under ten minutes on a quiet machine (default: library). Its
+options are those of settings:
 ${helpOf(PARTS)}`;
 
 /** Resolves to whether every row has a result. */
