@@ -11,11 +11,14 @@ import {
 } from './library-model.js';
 import { finishWarmUp, WARM_ENTRIES } from './warm-up.js';
 
+/** Cold servers answer in bursts, and a phase without an answer fails. */
+const SHORTEST_SECONDS = 5;
+
 /** Slows the servers, and measures them once. */
 export type Measure = () => Promise<ModelFigures>;
 
 const warm = (client: LoadClient, seconds: number): Promise<number> =>
-  client.warmUp({ ...WRITES, seconds: Math.max(1, seconds) });
+  client.warmUp({ ...WRITES, seconds: Math.max(SHORTEST_SECONDS, seconds) });
 
 /**
  * Runs `action` on servers that have warmed up at full speed. Some threads and connections begin
@@ -40,7 +43,11 @@ export function withWarmVariant<T>(
     await finishWarmUp(WARM_ENTRIES * Math.min(1, scale) - entries, (more) => warm(client, more));
     return await action(async () => {
       using model = slowDown(cluster);
-      const phase = { ...WRITES, warmupSeconds: 4 * scale, seconds: Math.max(1, 16 * scale) };
+      const phase = {
+        ...WRITES,
+        warmupSeconds: 4 * scale,
+        seconds: Math.max(SHORTEST_SECONDS, 16 * scale),
+      };
       return await loadOn(model, client, phase);
     });
   });
