@@ -12,8 +12,8 @@ import { type ModelUsage, SlowCores } from './slow-cores.js';
 const CORES = [10, 5, 5];
 const SHARE = 0.08;
 /**
- * With these two sizes, a cluster of each system fits into 24 GiB. The heap is five times the values
- * that a server of Ratis caches. A Kontiki server still rotates through 384 MB of files.
+ * With these two sizes, a cluster of each system fits into 24 GiB. The heap is five times the
+ * values that a server of Ratis caches. A Kontiki server still rotates through 384 MB of files.
  */
 const JAVA_HEAP_MEGABYTES = 2048;
 const ROTATED_FILES = 2;

@@ -1,9 +1,9 @@
 /** The end of a warm-up, which depends on the work that was done and not only on the time. */
 
 /**
- * The value files of twelve groups hold up to 1,152 entries, and the first write to each of their pages
- * allocates memory. In a virtual machine that can take many times longer than the write itself. The
- * compilers also count calls, and not seconds.
+ * The value files of twelve groups hold up to 1,152 entries, and the first write to each of their
+ * pages allocates memory. In a virtual machine that can take many times longer than the write
+ * itself. The compilers also count calls, and not seconds.
  */
 export const WARM_ENTRIES = 3_000;
 const STEP_SECONDS = 10;
