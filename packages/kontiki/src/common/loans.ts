@@ -11,6 +11,7 @@ let hasLent = false;
 /** One use of a buffer. It starts with one reference, that of the message's receiver. */
 export class Loan {
   #references = 1;
+  #offeredReferences = 0;
   #giveBack: (() => void) | undefined;
 
   private constructor(giveBack: () => void) {
@@ -25,8 +26,19 @@ export class Loan {
 
   /** Adds a reference. */
   retain(): this {
-    this.#references++;
+    if (this.#offeredReferences > 0) this.#offeredReferences--;
+    else this.#references++;
     return this;
+  }
+
+  /**
+   * Passes the caller's reference to the next caller of `retain`. A function that returns lent
+   * bytes uses this where its caller cannot know whether the bytes come with a reference.
+   *
+   * @internal
+   */
+  handOver(): void {
+    this.#offeredReferences++;
   }
 
   /** Drops a reference. After the last one, no view of the buffer may be used. */
@@ -41,6 +53,12 @@ export class Loan {
 /** The loan of the buffer that `bytes` are a view of; undefined for ordinary memory. */
 export function loanOf(bytes: Uint8Array | undefined): Loan | undefined {
   return bytes === undefined || !hasLent ? undefined : loans.get(bytes.buffer);
+}
+
+/** `bytes`, with a new reference to their loan if they are lent. */
+export function retained(bytes: Uint8Array): Uint8Array {
+  loanOf(bytes)?.retain();
+  return bytes;
 }
 
 /** `bytes`, or a copy if they are lent. */

@@ -98,7 +98,7 @@ export interface LogDataStore {
   write(entry: LogEntry): Promise<void>;
   /**
    * Reads data that is no longer cached, for replication. Must return non-empty data of the entry's
-   * size.
+   * size. Lent data comes with a reference to its loan, which the caller releases.
    */
   read(entry: LogEntry): Promise<Uint8Array>;
   /** Called as a DATASTREAM entry without data is queued; awaited before the entry is durable. */
@@ -186,6 +186,9 @@ export interface RaftLog {
    * Reads entries from..to (inclusive), with their state machine data if `withData`. Stops at
    * `maxCount` entries or `maxBytes` of wire size, but returns at least one. Rejects with
    * RaftLogIOException when an entry is gone or unreadable. Synchronous when everything is cached.
+   *
+   * Lent data in a synchronous result is valid only during the current call. In an asynchronous
+   * result, each entry with lent data holds a reference to its loan, which the caller releases.
    */
   read(
     from: number,

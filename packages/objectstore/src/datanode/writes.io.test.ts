@@ -2,6 +2,7 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { TlsOptions } from 'kontiki';
+import { MessagePool } from 'kontiki/internal';
 import { createCertificateAuthority, Gate } from 'kontiki/testing';
 import type { BlockRef } from '../model/blocks.js';
 import { overwriteReturnedBuffers } from '../rpc/loans.test-support.js';
@@ -71,6 +72,24 @@ test('writes through Raft and reads keep their bytes while buffers are reused', 
   await Promise.all(cluster.nodes.map((node) => cluster.assertStored(blocks, [node])));
   // A follower would hide bytes that fail their checksums by fetching them again.
   for (const node of cluster.nodes) equal(node.metric('fetched'), 0);
+});
+
+test('a leader reuses the buffers in which it reads chunks for a lagging follower', async (t) => {
+  overwriteReturnedBuffers(t);
+  await using cluster = await Datanodes.start(3, { settings: { followerCacheBytes: 0 } });
+  const pipeline = await cluster.pipeline();
+  const blocks = [await cluster.write(pipeline, 1, KIB)];
+  await cluster.node(2).stop();
+  const lend = t.mock.method(MessagePool.prototype, 'lend');
+  for (let n = 0; n < 12; n++) blocks.push(await cluster.write(pipeline, 1, MIB, 'raft'));
+  await cluster.node(2).start();
+  // A message is longer than its chunk, so only the reads have exactly this length.
+  const reads = () => lend.mock.calls.filter(({ result }) => result?.length === MIB);
+  const overwritten = Buffer.alloc(MIB, 0xee);
+  const returned = () => reads().filter(({ result }) => overwritten.equals(result as Uint8Array));
+  await until('the return of the buffers', () => returned().length >= 12);
+  await cluster.assertStored(blocks, [cluster.node(2)]);
+  equal(cluster.node(2).metric('fetched'), 0);
 });
 
 test('concurrent small blocks share fsyncs of one pack', async () => {

@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from '../../common/errors.js';
-import { lastingBytes, loanOf } from '../../common/loans.js';
+import { loanOf, retained } from '../../common/loans.js';
 import type { LogEntry } from '../../proto/wire/types.js';
 import { UnsupportedOperationException } from '../../protocol/exceptions.js';
 import type { StateMachineDataApi } from '../../statemachine/types.js';
@@ -81,7 +81,7 @@ export class DataStore implements LogDataStore {
     // The state machine may return the data of a transaction that is not applied yet.
     const loan = loanOf(transaction?.stateMachineData)?.retain();
     const read = this.#calls.wait('dataApi.read', this.#api.read(entry, transaction));
-    const checked = read.then((data) => lastingBytes(bytesOf(entry, data)));
+    const checked = read.then((data) => retained(bytesOf(entry, data)));
     return loan === undefined ? checked : checked.finally(() => loan.release());
   }
 

@@ -1,4 +1,5 @@
 import { toError } from '../../common/errors.js';
+import { loanOf } from '../../common/loans.js';
 import type { Logger } from '../../common/logger.js';
 import type { AppendHeader } from '../../core/messages.js';
 import type { AppendOffer, RaftEngine } from '../../core/types.js';
@@ -91,7 +92,7 @@ export class Appender {
   #heartbeatsFull = false;
   #reading = false;
   #readAfterMs = Number.NEGATIVE_INFINITY;
-  /** Entries that were read asynchronously, for the offer that starts there. */
+  /** Entries that were read asynchronously, for the offer that starts there. They hold loans. */
   #prefetched: LogEntry[] | undefined;
   #stopped = false;
   /** The number of requests with entries in flight on the current stream. */
@@ -145,6 +146,8 @@ export class Appender {
         return;
       }
       if (this.#send(offer, entries, nowMs) !== 'sent') stale++;
+      // The stream has retained the data that it sends.
+      if (entries === this.#prefetched) this.#dropPrefetched();
     }
     this.pumpAtMs = this.#stopped
       ? Number.POSITIVE_INFINITY
@@ -199,6 +202,7 @@ export class Appender {
     this.#stopped = true;
     this.pumpAtMs = Number.POSITIVE_INFINITY;
     this.#endStandIn();
+    this.#dropPrefetched();
     this.#entriesStream?.halfClose();
     if (this.#heartbeatStream !== this.#entriesStream) this.#heartbeatStream?.halfClose();
     this.#entriesStream = undefined;
@@ -217,8 +221,8 @@ export class Appender {
     if (this.#full || this.#isMoving) return undefined;
     if (this.#reading || nowMs < this.#readAfterMs) return undefined;
     const prefetched = this.#prefetched;
-    this.#prefetched = undefined;
     if (prefetched !== undefined && this.#fits(prefetched, offer)) return prefetched;
+    this.#dropPrefetched();
     const entries = this.#hooks.log.read(offer.from, offer.to, this.#hooks.limits);
     if (Array.isArray(entries)) return entries;
     this.#reading = true;
@@ -243,7 +247,13 @@ export class Appender {
   #readDone(entries: LogEntry[]): void {
     this.#reading = false;
     this.#prefetched = entries;
-    this.#pumpSoon();
+    if (this.#stopped) this.#dropPrefetched();
+    else this.#pumpSoon();
+  }
+
+  #dropPrefetched(): void {
+    for (const { data } of this.#prefetched ?? []) loanOf(data)?.release();
+    this.#prefetched = undefined;
   }
 
   #readError(from: number, error: Error): void {
@@ -445,7 +455,7 @@ export class Appender {
     this.#inflight = 0;
     this.#reported = {};
     this.#heartbeatsFull = false;
-    this.#prefetched = undefined;
+    this.#dropPrefetched();
     const { engine } = this.#hooks;
     const nowMs = this.#hooks.nowMs();
     this.#meter.ended(!clean, nowMs);

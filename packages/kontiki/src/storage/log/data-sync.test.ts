@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Loan, loanOf } from '../../common/loans.js';
 import { type Logger, NULL_LOGGER } from '../../common/logger.js';
 import { createStateMachineEntry } from '../../proto/wire/index.js';
 import type { LogEntry } from '../../proto/wire/types.js';
@@ -157,6 +158,24 @@ test('the store is not asked for data that it has failed to write', async () => 
   const entry = entryOf(1, 7, 20, DATA);
   await sync.start(entry, false)?.done;
   assert.deepEqual(await sync.read(entry, store), DATA);
+});
+
+test('a reader of unwritten data that is lent holds its buffer beyond the write', async () => {
+  const store = new TestDataStore();
+  const runtime = nodeRuntime();
+  const sync = new DataSync(store, CONFIG, runtime, NULL_LOGGER, new LogMeter(runtime.clock));
+  const data = new Uint8Array(DATA);
+  let returns = 0;
+  Loan.start(data.buffer, () => returns++);
+  const entry = entryOf(1, 7, 20, data);
+  const work = sync.start(entry, false);
+  const reading = sync.read(entry, store);
+  loanOf(data)?.release();
+  await work?.done;
+  assert.equal(await reading, data);
+  assert.equal(returns, 0);
+  loanOf(data)?.release();
+  assert.equal(returns, 1);
 });
 
 test('a failed data write fails the log and names the entry', async () => {

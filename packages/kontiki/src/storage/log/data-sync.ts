@@ -1,5 +1,5 @@
 import { toError } from '../../common/errors.js';
-import { lastingBytes, loanOf } from '../../common/loans.js';
+import { loanOf, retained } from '../../common/loans.js';
 import type { Logger } from '../../common/logger.js';
 import type { Runtime } from '../../common/runtime.js';
 import type { LogEntry } from '../../proto/wire/types.js';
@@ -98,7 +98,7 @@ export class DataSync {
    */
   async read(entry: LogEntry, store: LogDataStore): Promise<Uint8Array> {
     const unwritten = this.#unwritten.get(entry.index);
-    if (unwritten?.term === entry.term) return lastingBytes(unwritten.data as Uint8Array);
+    if (unwritten?.term === entry.term) return retained(unwritten.data as Uint8Array);
     const timeoutMs = this.#config.stateMachineDataReadTimeoutMs;
     const timer = this.#runtime.timers.schedule(timeoutMs, () => {
       this.#meter.metrics.numStateMachineDataReadTimeout.increment();

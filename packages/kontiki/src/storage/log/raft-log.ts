@@ -1,5 +1,5 @@
 import { assert, InvalidArgumentError } from '../../common/errors.js';
-import { lastingBytes, loanOf } from '../../common/loans.js';
+import { loanOf } from '../../common/loans.js';
 import { isDataStream, withData, withoutData } from '../../proto/wire/index.js';
 import type { EntryKind, LogEntry } from '../../proto/wire/types.js';
 import type { TermIndex } from '../../protocol/term-index.js';
@@ -331,8 +331,11 @@ export class SegmentedRaftLog implements RaftLog {
   }
 }
 
-/** An entry that stays valid after it has left the cache, although its data may be lent. */
+/** An entry that stays valid after it has left the cache. Lent data is retained or left out. */
 function lasting(entry: LogEntry, needsData: boolean): LogEntry {
-  if (loanOf(entry.data) === undefined) return entry;
-  return needsData ? { ...entry, data: lastingBytes(entry.data) } : withoutData(entry);
+  const loan = loanOf(entry.data);
+  if (loan === undefined) return entry;
+  if (!needsData) return withoutData(entry);
+  loan.retain();
+  return entry;
 }

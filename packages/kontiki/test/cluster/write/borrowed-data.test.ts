@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Loan } from '#src/common/loans.js';
+import { Loan, loanOf } from '#src/common/loans.js';
 import { NULL_LOGGER } from '#src/common/logger.js';
 import {
   BaseStateMachine,
@@ -32,6 +32,9 @@ class SlowMachine extends BaseStateMachine {
   readonly applied: Uint8Array[] = [];
   readonly damage: string[] = [];
   readonly kept = new Map<number, Uint8Array>();
+  /** The lent buffers that `read` has returned, and that the server has not given back. */
+  readonly unreturnedReads = new Set<Uint8Array>();
+  lentReads = 0;
   readonly #borrowsData: boolean;
   readonly #phase: number;
 
@@ -50,10 +53,23 @@ class SlowMachine extends BaseStateMachine {
         if (n % 7 === this.#phase) await sleep(30);
         if (!isIntact(data, n)) this.damage.push(`write of ${n}`);
       },
-      read: async ({ index }: LogEntry) => this.kept.get(index) ?? new Uint8Array(0),
+      read: async ({ index }: LogEntry, context: TransactionContext | undefined) => {
+        const data = this.kept.get(index) ?? new Uint8Array(0);
+        return this.#borrowsData ? (context?.stateMachineData ?? this.#lend(data)) : data;
+      },
       flush: async () => undefined,
       truncate: async () => undefined,
     };
+  }
+
+  /** A copy in a buffer that is reused, as a datanode reads it. */
+  #lend(data: Uint8Array): Uint8Array {
+    const copy = new Uint8Array(data);
+    this.lentReads++;
+    this.unreturnedReads.add(copy);
+    Loan.start(copy.buffer, () => this.unreturnedReads.delete(copy));
+    loanOf(copy)?.handOver();
+    return copy;
   }
 
   override startTransaction(context: TransactionContext): void {
@@ -82,10 +98,20 @@ class SlowMachine extends BaseStateMachine {
 async function run(t: TestContext, borrowsData: boolean, options: RaftOptions = {}) {
   const start = Loan.start;
   const counts = { lent: 0, returned: 0 };
+  const ended = new WeakSet<Loan>();
+  const lateCalls: string[] = [];
+  for (const name of ['retain', 'release'] as const) {
+    const method = Loan.prototype[name];
+    t.mock.method(Loan.prototype, name, function (this: Loan) {
+      if (ended.has(this)) lateCalls.push(new Error(name).stack ?? name);
+      return method.call(this);
+    });
+  }
   t.mock.method(Loan, 'start', (buffer: ArrayBufferLike, giveBack: () => void) => {
     counts.lent++;
     start(buffer, () => {
       counts.returned++;
+      ended.add(loanOf(new Uint8Array(buffer)) as Loan);
       new Uint8Array(buffer).fill(0xee);
       giveBack();
     });
@@ -132,7 +158,8 @@ async function run(t: TestContext, borrowsData: boolean, options: RaftOptions = 
     assert.deepEqual([...Buffer.concat(applied)], [...new Array(WRITES).keys()], 'kept log data');
     assert.ok([...kept.values()].every((data) => isIntact(data, data[0] ?? 0)));
   }
-  return counts;
+  assert.deepEqual(lateCalls, [], 'calls on a loan that has ended');
+  return { ...counts, machines };
 }
 
 for (const [how, options] of [
@@ -141,6 +168,7 @@ for (const [how, options] of [
     'with threads',
     { 'raft.grpc.server.worker-group.size': 1, 'raft.grpc.client.worker-group.size': 1 },
   ],
+  ['if the cache of the log is full', { 'raft.server.log.segment.cache.size.max': '400KB' }],
   ['if the log caches no data', { 'raft.server.log.statemachine.data.caching.enabled': true }],
 ] as const) {
   test(`borrowed data stays valid while anyone needs it, ${how}`, async (t) => {
@@ -150,6 +178,17 @@ for (const [how, options] of [
     assert.ok(returned > lent / 2, `${returned} of ${lent} buffers were returned`);
   });
 }
+
+test('the lent buffers of `read` come back once the follower has their data', async (t) => {
+  const { machines } = await run(t, true, {
+    'raft.server.log.statemachine.data.caching.enabled': true,
+  });
+  const lentReads = machines.reduce((sum, machine) => sum + machine.lentReads, 0);
+  const unreturned = () => machines.reduce((sum, one) => sum + one.unreturnedReads.size, 0);
+  assert.ok(lentReads >= WRITES / 3, `${lentReads} reads returned a lent buffer`);
+  // A stream that fails leaves its buffers to the garbage collector. The others all come back.
+  assert.ok(lentReads - unreturned() >= WRITES / 3, `${unreturned()} of ${lentReads} are missing`);
+});
 
 test('a state machine that does not borrow its data may keep it', async (t) => {
   const { lent, returned } = await run(t, false);

@@ -104,6 +104,8 @@ export class EntryData {
     const container = this.#deps.containers.get(containerId);
     const data =
       container && (await readLogged(this.#deps.environment, container, { localId, index, chunk }));
+    // The server releases the buffer once the follower has answered.
+    loanOf(data)?.handOver();
     if (data !== undefined) return data;
     if (
       chunk.checksumType === ChecksumType.NONE &&
