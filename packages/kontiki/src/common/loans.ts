@@ -24,7 +24,7 @@ export class Loan {
     loans.set(buffer, new Loan(giveBack));
   }
 
-  /** Adds a reference. */
+  /** Adds a reference, or takes one that `handOver` has offered. */
   retain(): this {
     if (this.#offeredReferences > 0) this.#offeredReferences--;
     else this.#references++;

@@ -92,7 +92,10 @@ export class Appender {
   #heartbeatsFull = false;
   #reading = false;
   #readAfterMs = Number.NEGATIVE_INFINITY;
-  /** Entries that were read asynchronously, for the offer that starts there. They hold loans. */
+  /**
+   * Entries that were read asynchronously, for the offer that starts there. Each entry with lent
+   * data holds a reference to its loan, which `#dropPrefetched` releases.
+   */
   #prefetched: LogEntry[] | undefined;
   #stopped = false;
   /** The number of requests with entries in flight on the current stream. */
