@@ -1,9 +1,31 @@
-/** Whether the backups on the disks can do without a former master key (spec: O-97c). */
+/** Whether the backups on the disks have failed, or need a former master key (O-97b, O-97c). */
 import { isStoreError } from '../../model/errors.js';
 import { type Finding, finding } from '../../model/findings.js';
+import { INSPECT_TIMEOUT_MS, inspectNode } from '../../rpc/api/node-api.js';
 import type { OmClient } from '../../rpc/api/om-api.js';
 import type { CallOptions } from '../../rpc/control/service.js';
 import type { NodeReply } from './member-findings.js';
+import type { StatusSource } from './status.js';
+
+/** Whether any healthy datanode reports `BackupFailed`. A node that does not reply is left out. */
+export async function hasFailedBackup(
+  { scm, connections, clusterId }: StatusSource,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { nodes } = await scm.call('getStatus', {}, { signal });
+  const call = { clusterId, timeoutMs: INSPECT_TIMEOUT_MS, signal };
+  const hasFailedAt = async (address: string): Promise<boolean> => {
+    try {
+      const { findings } = await inspectNode(connections, address, call);
+      return findings.some(({ code }) => code === 'BackupFailed');
+    } catch (error) {
+      if (isStoreError(error)) return false;
+      throw error;
+    }
+  };
+  const healthy = nodes.filter(({ health }) => health === 'healthy');
+  return (await Promise.all(healthy.map(({ address }) => hasFailedAt(address)))).includes(true);
+}
 
 /** See `BackupHeader.keyGeneration`. Undefined if the leader's release does not tell. */
 export async function keyGenerationOf(

@@ -20,15 +20,26 @@ function setUp(t: TestContext) {
     stallMinutes: 0,
     isFailing: false,
     isFull: false,
+    /** The minutes that each backup takes, unless `stallMinutes` is set. */
+    roundMinutes: 0,
+    hasFailed: false,
+    isSilent: false,
+    isLeader: true,
   };
   const node = { id: 'a', address: 'a:1', health: 'healthy' };
   const call = async () => ({ members: [node], nodes: [node], masterKeyId: 'k', ...store });
   const send = async (_address: string, { method, args }) => {
     if (method === 'countBackupSteps') return runtime.clock.nowMs();
+    if (method === 'inspect') {
+      if (store.isSilent) throw new StoreError('Unavailable', 'no answer');
+      return { findings: [{ code: store.hasFailed ? 'BackupFailed' : 'DiskSlow' }] };
+    }
     if (store.isFailing) throw new StoreError('Unavailable', 'no disk works');
+    if (args.kind === 'index') store.hasFailed = store.isFull;
     if (store.isFull && args.kind === 'index') throw new StoreError('Unavailable', 'ENOSPC');
     if (args.kind !== 'metadata') return;
-    const { stallMinutes, generation } = store;
+    const { generation } = store;
+    const stallMinutes = store.stallMinutes || store.roundMinutes;
     store.stallMinutes = 0;
     if (stallMinutes > 0) await sleep(runtime, stallMinutes * MINUTE_MS, undefined);
     store.latest = { createdMs: runtime.clock.nowMs(), keyGeneration: generation };
@@ -41,7 +52,7 @@ function setUp(t: TestContext) {
     task: new Scheduler(runtime).task('backup'),
     intervalMs: 15 * MINUTE_MS,
     address: node.address,
-    isLeader: () => true,
+    isLeader: () => store.isLeader,
     latest: async () => store.latest,
   });
   t.after(() => rounds.close());
@@ -103,9 +114,38 @@ test('a round in which a node fails is repeated early, with growing pauses', asy
   assert.deepEqual(store.minutes, [1, 2, 4, 8, 23]);
 });
 
-test('a slow round in which a node fails still gets its long pause', async (t) => {
+test('a slow round in which a node fails is repeated early too (O-97b)', async (t) => {
   const { store, pass } = setUp(t);
   Object.assign(store, { isFull: true, stallMinutes: 0.25 });
-  await pass(8);
-  assert.deepEqual(store.minutes, [1.25, 6.25]);
+  await pass(2);
+  store.isFull = false;
+  await pass(6);
+  assert.deepEqual(store.minutes, [1.25, 2.25]);
+});
+
+test('a large store with a lasting failure returns to its long pause (O-97b)', async (t) => {
+  const { store, pass } = setUp(t);
+  Object.assign(store, { isFull: true, roundMinutes: 5 });
+  await pass(210);
+  assert.deepEqual(store.minutes, [6, 16, 36, 76, 141, 206]);
+});
+
+test('a new leader repeats a round that has failed under the former one (O-97b)', async (t) => {
+  const { store, pass } = setUp(t);
+  store.isFull = true;
+  await pass(1.5);
+  Object.assign(store, { isFull: false, isLeader: false });
+  await pass(1);
+  store.isLeader = true;
+  await pass(10);
+  assert.deepEqual(store.minutes, [1, 3]);
+});
+
+test('a new leader learns of a failure once its node answers again (O-97b)', async (t) => {
+  const { store, pass } = setUp(t);
+  Object.assign(store, { latest: { createdMs: 0 }, hasFailed: true, isSilent: true });
+  await pass(3.5);
+  store.isSilent = false;
+  await pass(10);
+  assert.deepEqual(store.minutes, [4]);
 });

@@ -1,7 +1,11 @@
 import { setMaxListeners } from 'node:events';
 import type { Logger, Runtime } from 'kontiki';
 import { backUpToDisks } from '../../client/admin/backup.js';
-import { isBeforeRotation, keyGenerationOf } from '../../client/status/backup-findings.js';
+import {
+  hasFailedBackup,
+  isBeforeRotation,
+  keyGenerationOf,
+} from '../../client/status/backup-findings.js';
 import type { StatusSource } from '../../client/status/status.js';
 import type { Task } from '../../common/scheduler.js';
 import { sleep } from '../../common/time.js';
@@ -102,7 +106,8 @@ export class BackupRounds {
     const known = this.#last?.isHere === false ? this.#last : own;
     const hasBackup = known !== undefined;
     const backedUp = known?.keyGeneration ?? 1;
-    if (hasBackup && !this.#isTime(own) && !isBeforeRotation(backedUp, keyGeneration)) {
+    const isCurrent = hasBackup && !this.#isTime(own) && !isBeforeRotation(backedUp, keyGeneration);
+    if (isCurrent && !(await this.#hasInheritedFailure())) {
       this.#due = undefined;
       return;
     }
@@ -118,16 +123,24 @@ export class BackupRounds {
     return Math.abs(runtime.clock.wallTimeMs() - own.createdMs) >= intervalMs;
   }
 
+  /** Only the datanodes can tell a new leader that a round of the former leader has failed. */
+  async #hasInheritedFailure(): Promise<boolean> {
+    if (this.#last !== undefined) return false;
+    return await hasFailedBackup(this.#deps.client, this.#closer.signal);
+  }
+
   async #round(keyGeneration: number | undefined): Promise<void> {
     const { client, runtime, logger, intervalMs, address } = this.#deps;
     const startMs = runtime.clock.nowMs();
     const { metadata, failures } = await backUpToDisks(client, this.#closer.signal, true);
     const durationMs = runtime.clock.nowMs() - startMs;
     const mostMs = durationMs + MAX_PAUSE_INTERVALS * intervalMs;
-    // A drive may have been full for a moment, so a round with a failure is repeated early.
-    const retryMs = failures.length > 0 ? Math.max(CHECK_MS, 2 * (this.#last?.retryMs ?? 0)) : 0;
-    const leastMs = Math.min(intervalMs, retryMs || intervalMs);
-    const pauseMs = Math.max(leastMs, Math.min(PAUSE_RATIO * durationMs, mostMs));
+    const usualMs = Math.max(intervalMs, Math.min(PAUSE_RATIO * durationMs, mostMs));
+    // A drive may have been full or replaced, so a round with a failure is repeated early. The
+    // failure itself may have made the round slow, so `PAUSE_RATIO` does not apply to the retry.
+    const backoffMs = Math.max(CHECK_MS, 2 * durationMs, 2 * (this.#last?.retryMs ?? 0));
+    const retryMs = failures.length > 0 ? backoffMs : 0;
+    const pauseMs = Math.min(usualMs, retryMs || usualMs);
     // The check comes a little after its time, and must not miss the round by that much.
     const nextMs = startMs + pauseMs - Math.min(intervalMs, CHECK_MS) / 2;
     if (metadata.length > 0) {
