@@ -1,5 +1,4 @@
 import { toError } from '../../common/errors.js';
-import { loanOf } from '../../common/loans.js';
 import type { Logger } from '../../common/logger.js';
 import type { AppendHeader } from '../../core/messages.js';
 import type { AppendOffer, RaftEngine } from '../../core/types.js';
@@ -17,18 +16,14 @@ import type {
 } from '../../rpc/ratis/server/append-entries-sender.js';
 import type { CallRoute, PeerStubs } from '../../rpc/ratis/server/peer-stubs.js';
 import { type RpcStatus, type StandIn, StatusCode } from '../../rpc/transport.js';
-import { isCorruption } from '../../storage/errors.js';
-import type { RaftLog } from '../../storage/types.js';
 import type { MemberReports } from '../reports/member-reports.js';
 import type { PeerMeter } from '../telemetry/peer-meter.js';
+import { EntryReader, type EntryReaderHooks } from './entry-reader.js';
 
 /** What `Appender` uses of its division. */
-export interface AppenderHooks {
+export interface AppenderHooks extends EntryReaderHooks {
   readonly engine: RaftEngine;
-  readonly log: RaftLog;
   readonly logger: Logger;
-  /** Limits on the entries of one request. */
-  readonly limits: Parameters<RaftLog['read']>[2];
   /** How often an appender that cannot send entries checks whether a heartbeat is due. */
   readonly heartbeatPollMs: number;
   /** How early a heartbeat may be sent, in milliseconds. */
@@ -41,7 +36,6 @@ export interface AppenderHooks {
   commitInfos(): readonly CommitInfoMessage[];
   /** The trace that an entry belongs to, if any is recorded. */
   spanContextOf(entry: LogEntry): Uint8Array | undefined;
-  nowMs(): number;
   /** Submits an engine input to the driver. */
   submit(input: () => void): void;
   /** Called on each reply from the follower. */
@@ -52,14 +46,8 @@ export interface AppenderHooks {
   followerCommit(peerId: RaftPeerId, commitIndex: number): void;
   /** Called when the follower needs purged entries, and therefore a snapshot. */
   needsSnapshot(peerId: RaftPeerId): void;
-  /** Called when reading entries failed and will be retried. */
-  readFailed(peerId: RaftPeerId, error: Error): void;
-  /** Called when entries are corrupt on disk. */
-  logCorrupted(error: Error): void;
 }
 
-/** Delay before a failed read is retried. */
-const READ_PAUSE_MS = 1_000;
 /** A follower reports only in reply to the leader's report, so that is repeated this often. */
 const REPORT_MS = 1_000;
 
@@ -79,6 +67,7 @@ export class Appender {
   readonly #route: CallRoute;
   readonly #hooks: AppenderHooks;
   readonly #meter: PeerMeter;
+  readonly #reader: EntryReader;
   #entriesStream: AppendSender | undefined;
   #heartbeatStream: AppendSender | undefined;
   /** The stand-in heartbeat, which keeps the follower from campaigning while this thread stalls. */
@@ -90,13 +79,6 @@ export class Appender {
   #isMoving = false;
   /** Back-pressure on the heartbeat stream, so that a stalled peer cannot exhaust memory. */
   #heartbeatsFull = false;
-  #reading = false;
-  #readAfterMs = Number.NEGATIVE_INFINITY;
-  /**
-   * Entries that were read asynchronously, for the offer that starts there. Each entry with lent
-   * data holds a reference to its loan, which `#dropPrefetched` releases.
-   */
-  #prefetched: LogEntry[] | undefined;
   #stopped = false;
   /** The number of requests with entries in flight on the current stream. */
   #inflight = 0;
@@ -119,6 +101,7 @@ export class Appender {
     this.#route = route;
     this.#hooks = hooks;
     this.#meter = meter;
+    this.#reader = new EntryReader(this.peerId, hooks, () => this.#pumpSoon());
   }
 
   /** The number of requests with entries in flight. */
@@ -149,8 +132,7 @@ export class Appender {
         return;
       }
       if (this.#send(offer, entries, nowMs) !== 'sent') stale++;
-      // The stream has retained the data that it sends.
-      if (entries === this.#prefetched) this.#dropPrefetched();
+      this.#reader.release(entries);
     }
     this.pumpAtMs = this.#stopped
       ? Number.POSITIVE_INFINITY
@@ -205,7 +187,7 @@ export class Appender {
     this.#stopped = true;
     this.pumpAtMs = Number.POSITIVE_INFINITY;
     this.#endStandIn();
-    this.#dropPrefetched();
+    this.#reader.stop();
     this.#entriesStream?.halfClose();
     if (this.#heartbeatStream !== this.#entriesStream) this.#heartbeatStream?.halfClose();
     this.#entriesStream = undefined;
@@ -222,54 +204,7 @@ export class Appender {
   /** The entries of an offer, or undefined when they can't be sent now. */
   #entriesFor(offer: AppendOffer & { kind: 'entries' }, nowMs: number): LogEntry[] | undefined {
     if (this.#full || this.#isMoving) return undefined;
-    if (this.#reading || nowMs < this.#readAfterMs) return undefined;
-    const prefetched = this.#prefetched;
-    if (prefetched !== undefined && this.#fits(prefetched, offer)) return prefetched;
-    this.#dropPrefetched();
-    const entries = this.#hooks.log.read(offer.from, offer.to, this.#hooks.limits);
-    if (Array.isArray(entries)) return entries;
-    this.#reading = true;
-    entries.then(
-      (read) => this.#readDone(read),
-      (error) => this.#readError(offer.from, toError(error)),
-    );
-    return undefined;
-  }
-
-  /** True if the prefetched entries match the offer and were not truncated and replaced since. */
-  #fits(entries: LogEntry[], offer: AppendOffer & { kind: 'entries' }): boolean {
-    const last = entries.at(-1);
-    return (
-      entries[0]?.index === offer.from &&
-      last !== undefined &&
-      last.index <= offer.to &&
-      entries.every((entry) => this.#hooks.log.termAt(entry.index) === entry.term)
-    );
-  }
-
-  #readDone(entries: LogEntry[]): void {
-    this.#reading = false;
-    this.#prefetched = entries;
-    if (this.#stopped) this.#dropPrefetched();
-    else this.#pumpSoon();
-  }
-
-  #dropPrefetched(): void {
-    for (const { data } of this.#prefetched ?? []) loanOf(data)?.release();
-    this.#prefetched = undefined;
-  }
-
-  #readError(from: number, error: Error): void {
-    this.#reading = false;
-    if (this.#stopped) return;
-    // The entries were purged meanwhile; the next offer says what the follower needs now.
-    if (from < this.#hooks.log.startIndex) this.#pumpSoon();
-    else if (isCorruption(error)) this.#hooks.logCorrupted(error);
-    else {
-      // The disk or the state machine holding the data may recover. Heartbeats continue.
-      this.#readAfterMs = this.#hooks.nowMs() + READ_PAUSE_MS;
-      this.#hooks.readFailed(this.peerId, error);
-    }
+    return this.#reader.read(offer.from, offer.to, nowMs);
   }
 
   #pumpSoon(): void {
@@ -458,7 +393,7 @@ export class Appender {
     this.#inflight = 0;
     this.#reported = {};
     this.#heartbeatsFull = false;
-    this.#dropPrefetched();
+    this.#reader.dropPrefetched();
     const { engine } = this.#hooks;
     const nowMs = this.#hooks.nowMs();
     this.#meter.ended(!clean, nowMs);
