@@ -2,6 +2,7 @@
 import type { SettingsPart } from '../settings/part.js';
 import { helpOf, runParts } from '../settings/settings.js';
 import { burst } from './burst.js';
+import { againstHand } from './by-hand.js';
 import { catchUp } from './catch-up.js';
 import { connections, library } from './library.js';
 import { omProcess } from './om-process.js';
@@ -11,6 +12,7 @@ import { compose, dfsio } from './transfers.js';
 
 const PARTS: Readonly<Record<string, SettingsPart>> = {
   library,
+  'by-hand': againstHand,
   connections,
   burst,
   'catch-up': catchUp,

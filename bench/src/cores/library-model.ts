@@ -67,9 +67,12 @@ export function withVariant<T>(
   });
 }
 
-export function slowDown({ serverPids }: Cluster): SlowCores {
-  const machines = serverPids.map((pid, at) => ({ pid, cores: CORES[at] as number }));
-  return new SlowCores(SHARE, machines);
+/** Several clusters divide the share of one, so that the real cores keep their idle time. */
+export function slowDown(...clusters: readonly Cluster[]): SlowCores {
+  const machines = clusters.flatMap(({ serverPids }) =>
+    serverPids.map((pid, at) => ({ pid, cores: CORES[at] as number })),
+  );
+  return new SlowCores(SHARE / clusters.length, machines);
 }
 
 /** Runs a phase on slowed servers. */

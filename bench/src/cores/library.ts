@@ -7,9 +7,11 @@ import type { SettingsPart } from '../settings/part.js';
 import { figure, printTable, quotient } from '../store/markdown.js';
 import type { ModelFigures, Variant } from './library-model.js';
 import { busiestText, percent } from './report.js';
-import { type Measure, withWarmVariant } from './warm-variant.js';
+import { measureAlone, type WarmCluster, withWarmVariant } from './warm-variant.js';
 
-function byHand(threads: number, connections: number): Variant {
+export const DEFAULTS: Variant = { title: 'Kontiki, default settings', system: 'kontiki' };
+
+export function byHand(threads: number, connections: number): Variant {
   return {
     title: `Kontiki, worker groups: ${threads}, connections: ${connections}`,
     system: 'kontiki',
@@ -59,12 +61,14 @@ function partOf(help: string, hasRatis: boolean, variants: readonly Variant[]): 
     prepare: prepareLibrary,
     async run(options, failures) {
       const rows: Row[] = [];
-      const measureAll = async (measureRatis?: Measure): Promise<void> => {
+      const measureAll = async (ratis?: WarmCluster): Promise<void> => {
         for (const variant of variants) {
           const { title } = variant;
           await failures.attempt(title, async () => {
-            const own = await withWarmVariant(variant, options, (measure) => measure());
-            rows.push({ title, own, ratis: await measureRatis?.() });
+            const own = await withWarmVariant(variant, options, (warmed) =>
+              measureAlone(warmed, options),
+            );
+            rows.push({ title, own, ratis: ratis && (await measureAlone(ratis, options)) });
           });
         }
       };
@@ -88,7 +92,7 @@ function partOf(help: string, hasRatis: boolean, variants: readonly Variant[]): 
 }
 
 export const library = partOf('the library at its defaults, beside Ratis', true, [
-  { title: 'Kontiki, default settings', system: 'kontiki' },
+  DEFAULTS,
   withMachine('checksums on threads', { verifiesOnThreads: true }),
   withMachine('data not borrowed', { borrowsData: false }),
   byHand(4, 4),

@@ -19,6 +19,8 @@ import { cpuSecondsIn } from '../compare/server-usage.js';
 
 const CONTROLLER = '/sys/fs/cgroup/cpu';
 const PERIOD_US = 20_000;
+/** Linux refuses a smaller quota, so a small share gets a longer period. */
+const LEAST_QUOTA_US = 1_000;
 /** A new thread shares the quota of the thread that has started it, for at most this long. */
 const PLACE_MS = 100;
 const NAME = /^kontiki-cores-(\d+)$/;
@@ -196,9 +198,10 @@ export class SlowCores implements Disposable {
 
   #create(name: string, realCores: number): string {
     const path = join(this.#group, name);
+    const periodUs = Math.max(PERIOD_US, Math.ceil(LEAST_QUOTA_US / this.#share));
     mkdirSync(path);
-    writeFileSync(join(path, 'cpu.cfs_period_us'), `${PERIOD_US}`);
-    writeFileSync(join(path, 'cpu.cfs_quota_us'), `${Math.round(PERIOD_US * realCores)}`);
+    writeFileSync(join(path, 'cpu.cfs_period_us'), `${periodUs}`);
+    writeFileSync(join(path, 'cpu.cfs_quota_us'), `${Math.round(periodUs * realCores)}`);
     return path;
   }
 
