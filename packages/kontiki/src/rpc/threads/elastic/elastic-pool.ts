@@ -13,7 +13,13 @@ import { nodeRuntime } from '../../../runtime/node-runtime.js';
 import { ToThread } from '../protocol.js';
 import { SlabPool } from '../slab-pool.js';
 import { type CreateThread, createWorker, ThreadLink } from '../thread-link.js';
-import { mainLoadOf, planMoves, type ThreadFacts, threadLoadOf } from './load-plan.js';
+import {
+  LastingMoves,
+  mainLoadOf,
+  planMoves,
+  type ThreadFacts,
+  threadLoadOf,
+} from './load-plan.js';
 import type { Flow, MemberPool, PoolMember } from './pool-member.js';
 
 /**
@@ -62,6 +68,7 @@ export class ElasticPool implements MemberPool {
   readonly #stopping = new Set<Promise<void>>();
   /** The connections that `leastBusy` has given to each thread since the last check. */
   readonly #placed = new Map<ThreadLink, number>();
+  readonly #lastingMoves = new LastingMoves();
   readonly #freedMemory = new FreedMemory(this.runtime.timers, { log: this.#log.bind(this) });
   /** Dropped with the last thread, which frees the buffers that it keeps. */
   #slabs: SlabPool | undefined;
@@ -250,7 +257,8 @@ export class ElasticPool implements MemberPool {
 
   #move(main: ThreadFacts<Flow>, threads: readonly ThreadFacts<Flow>[]): void {
     if (this.#starting.length > 0 || this.#checks < this.#movesFromCheck) return;
-    const moves = planMoves(main, threads, this.#checks >= this.#retriesFromCheck);
+    const planned = planMoves(main, threads, this.#checks >= this.#retriesFromCheck);
+    const moves = this.#lastingMoves.among(planned);
     for (const { item, to } of moves) item.moveTo(this.#serving[to] as ThreadLink);
     if (moves.length > 0) this.#movesFromCheck = this.#checks + SETTLE_CHECKS;
     if (!moves.some(({ item }) => item.costsRetry && item.thread !== undefined)) return;

@@ -1,4 +1,4 @@
-/** The decisions of the elastic pool, as pure functions of what its threads have reported. */
+/** The decisions of the elastic pool, which depend only on what its threads have reported. */
 import { balance, type Move } from '../../../common/balance.js';
 import { type Load, SATURATED } from '../../../common/demand.js';
 
@@ -70,4 +70,30 @@ export function planMoves<Flow extends FlowFacts>(
   });
   const homeless = main.busy >= MAIN_IS_BUSY ? itemsOf(main) : [];
   return balance(bins, homeless).map(({ item, to }) => ({ item: item.flow, to }));
+}
+
+/** An I/O thread gives connections away once so many plans in a row have wanted that. */
+const LASTING_PLANS = 4;
+
+/**
+ * Filters out the moves that only a short peak has caused. The load of a thread fluctuates even
+ * under steady traffic, and each move costs a handshake and interrupts a pipeline.
+ */
+export class LastingMoves {
+  /** For each thread, the number of plans in a row that have taken connections from it. */
+  #plans = new WeakMap<object, number>();
+
+  /** Call it with each plan. Connections leave the main thread, which has no `thread`, at once. */
+  among<Flow extends { readonly thread: object | undefined }>(
+    planned: readonly Move<Flow>[],
+  ): Move<Flow>[] {
+    const before = this.#plans;
+    this.#plans = new WeakMap();
+    return planned.filter(({ item: { thread } }) => {
+      if (thread === undefined) return true;
+      const plans = (before.get(thread) ?? 0) + 1;
+      if (plans < LASTING_PLANS) this.#plans.set(thread, plans);
+      return plans >= LASTING_PLANS;
+    });
+  }
 }
