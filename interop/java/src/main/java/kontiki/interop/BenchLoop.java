@@ -52,7 +52,8 @@ final class BenchLoop {
     warmupNanos = command.number("warmupMs") * 1_000_000;
     measureNanos = command.number("measureMs") * 1_000_000;
     if (sizeBytes >= LARGE_BYTES) {
-      final Random random = new Random();
+      // Every phase sends the same values, because Kontiki's state machine keeps a file for each distinct one.
+      final Random random = new Random(sizeBytes);
       for (int i = 0; i < LARGE_VALUES; i++) {
         largeValues[i] = largeValue(random);
       }
