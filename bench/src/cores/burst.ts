@@ -6,7 +6,7 @@ import { type Footprint, footprintOf } from '../footprint.js';
 import type { SettingsPart } from '../settings/part.js';
 import { figure, printTable } from '../store/markdown.js';
 import { prepareLibrary } from './library.js';
-import { loadOn, slowDown, WRITES, withVariant } from './library-model.js';
+import { loadOn, machinesOf, slowDown, WRITES, withVariant } from './library-model.js';
 
 const WARM_SECONDS = 30;
 const LOAD_SECONDS = 45;
@@ -54,7 +54,7 @@ export const burst: SettingsPart = {
           1_000 * CALM_SECONDS,
         );
         const seconds = await secondsToMostThreads(pids, async () => {
-          using model = slowDown(cluster);
+          using model = slowDown(machinesOf(cluster));
           await loadOn(model, client, {
             ...WRITES,
             warmupSeconds: 0,

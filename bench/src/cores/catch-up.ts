@@ -8,7 +8,7 @@ import type { SettingsOptions } from '../settings/options.js';
 import type { SettingsPart } from '../settings/part.js';
 import { figure, printTable } from '../store/markdown.js';
 import { prepareLibrary } from './library.js';
-import { onManyCores, slowDown } from './library-model.js';
+import { machinesOf, onManyCores, slowDown } from './library-model.js';
 
 /** The last server, which is restarted. The first one leads. */
 const FOLLOWER = 2;
@@ -29,7 +29,7 @@ function measure(system: System, { tmpfs, scale }: SettingsOptions): Promise<str
     const miss = () => client.write(Math.ceil(MISSED_ENTRIES * scale), 1, 1_000_000);
     await cluster.restart(FOLLOWER, miss);
     {
-      using _slow = slowDown(cluster);
+      using _slow = slowDown(machinesOf(cluster));
       await client.check();
     }
     readings.push(read());

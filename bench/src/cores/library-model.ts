@@ -6,7 +6,7 @@ import type { ClusterSetup, System } from '../compare/system.js';
 import { SYSTEMS } from '../compare/systems.js';
 import { REPOSITORY } from '../machine.js';
 import type { SettingsOptions } from '../settings/options.js';
-import { type ModelUsage, SlowCores } from './slow-cores.js';
+import { type Machine, type ModelUsage, SlowCores } from './slow-cores.js';
 
 /** The leader, then the followers. */
 const CORES = [10, 5, 5];
@@ -67,12 +67,12 @@ export function withVariant<T>(
   });
 }
 
+export const machinesOf = ({ serverPids }: Cluster): Machine[] =>
+  serverPids.map((pid, at) => ({ pid, cores: CORES[at] as number }));
+
 /** Several clusters divide the share of one, so that the real cores keep their idle time. */
-export function slowDown(...clusters: readonly Cluster[]): SlowCores {
-  const machines = clusters.flatMap(({ serverPids }) =>
-    serverPids.map((pid, at) => ({ pid, cores: CORES[at] as number })),
-  );
-  return new SlowCores(SHARE / clusters.length, machines);
+export function slowDown(...clusters: readonly (readonly Machine[])[]): SlowCores {
+  return new SlowCores(SHARE / clusters.length, clusters.flat());
 }
 
 /** Runs a phase on slowed servers. */

@@ -1,15 +1,16 @@
 /** Clusters that have warmed up, and can be measured on the model. */
-import type { Cluster } from '../compare/cluster.js';
 import type { LoadClient } from '../compare/load-client.js';
 import type { SettingsOptions } from '../settings/options.js';
 import {
   loadOn,
   type ModelFigures,
+  machinesOf,
   slowDown,
   type Variant,
   WRITES,
   withVariant,
 } from './library-model.js';
+import type { Machine } from './slow-cores.js';
 import { finishWarmUp, WARM_ENTRIES } from './warm-up.js';
 
 /** Cold servers answer in bursts, and a phase without an answer fails. */
@@ -18,11 +19,12 @@ const SHORTEST_SECONDS = 5;
 export const WARM_SECONDS = { kontiki: 40, ratis: 80 } as const;
 
 export interface WarmCluster {
-  readonly cluster: Cluster;
+  readonly machines: readonly Machine[];
   readonly client: LoadClient;
 }
 
-const slowDownAll = (all: readonly WarmCluster[]) => slowDown(...all.map(({ cluster }) => cluster));
+const slowDownAll = (all: readonly WarmCluster[]) =>
+  slowDown(...all.map(({ machines }) => machines));
 
 /** Loads all clusters at once, and returns the entries of the one that has written the fewest. */
 async function warm(all: readonly WarmCluster[], seconds: number): Promise<number> {
@@ -56,8 +58,9 @@ export function withWarmVariant<T>(
   action: (warmed: WarmCluster) => Promise<T>,
 ): Promise<T> {
   return withVariant(variant, options, async (cluster, client) => {
-    await warmTogether([{ cluster, client }], WARM_SECONDS[variant.system], options);
-    return await action({ cluster, client });
+    const warmed = { machines: machinesOf(cluster), client };
+    await warmTogether([warmed], WARM_SECONDS[variant.system], options);
+    return await action(warmed);
   });
 }
 
@@ -72,9 +75,8 @@ export async function measureTogether(
   const seconds = Math.max(SHORTEST_SECONDS, 16 * stretch);
   const phase = { ...WRITES, warmupSeconds: 4 * stretch, seconds };
   return await Promise.all(
-    warmed.map(async ({ cluster, client }, at) => {
+    warmed.map(async ({ machines: { length }, client }, at) => {
       const figures = await loadOn(model, client, phase);
-      const { length } = cluster.serverPids;
       return { ...figures, machines: figures.machines.slice(at * length, (at + 1) * length) };
     }),
   );
